@@ -10,14 +10,6 @@ import Testing
 @Suite struct UnmarkedKeyTests {
     private let victim = Array("/victims/one".utf8)
 
-    private func addPuts(_ numbers: Range<Int>, to work: inout Workload) {
-        for number in numbers {
-            work.add(.put, PutRequest(key: Array("key \(number)".utf8), value: value(number)).encode)
-        }
-    }
-
-    private func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + repeatElement(0x2e, count: 600) }
-
     /// The log begins after both records.
     @Test(arguments: [false, true], [false, true])
     func aDamagedNameIsFoundWithoutTheLog(deletes: Bool, hitsCreation: Bool) throws {
@@ -28,7 +20,7 @@ import Testing
         } else {
             work.add(.put, PutRequest(key: victim, value: [2]).encode)
         }
-        addPuts(0..<40, to: &work)
+        work.addPuts(0..<40)
         let member = try StoppedMember(.etcd, work.commands, logStart: 20, unapplied: 5)
         #expect(try member.rescue().report.notice.isComplete)
 
@@ -44,10 +36,10 @@ import Testing
     /// No replay can start before the compaction, so only the audit reads this entry.
     @Test func aCompactedTransactionIsComparedWithTheLog() throws {
         var work = Workload(seed: 1, count: 0)
-        addPuts(0..<20, to: &work)
+        work.addPuts(0..<20)
         let put = PutRequest(key: victim, value: Array("of a transaction".utf8))
         work.add(.txn, TxnRequest(success: [.put(put), .deleteRange(.init(key: Array("key 15".utf8)))]).encode)
-        addPuts(20..<30, to: &work)
+        work.addPuts(20..<30)
         work.add(.compaction, CompactionRequest(revision: Revision(28)).encode)
         let member = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0)
         #expect(try member.rescue().report.notice.isComplete)
@@ -60,16 +52,16 @@ import Testing
     /// The deletion depends on a key that is lost, so the replay takes the other branch.
     @Test(arguments: engines) func aRangeThatAGuessHasNotDeletedIsDoubtful(_ engine: MemberDirectory.Engine) throws {
         var work = Workload(seed: 1, count: 0)
-        addPuts(0..<30, to: &work)
+        work.addPuts(0..<30)
         work.add(.put, PutRequest(key: victim, value: [1]).encode)
-        addPuts(30..<60, to: &work)
+        work.addPuts(30..<60)
         let exists = Compare(key: Array("key 0".utf8), target: .version, operand: .version(1))
         let deletion = DeleteRangeRequest(key: Array("/victims/".utf8), rangeEnd: Array("/victims0".utf8))
         work.add(.txn, TxnRequest(compare: [exists], success: [.deleteRange(deletion)]).encode)
         let member = try StoppedMember(engine, work.commands, logStart: 40, unapplied: 1)
         #expect(try member.rescue().keys[victim] == nil)
 
-        try member.wipePages(with: value(0))
+        try member.wipePages(with: Workload.value(0))
         let result = try member.rescue()
         #expect(result.keys[victim] != nil && result.doubtful.contains(victim))
         #expect(!result.doubtful.contains(Array("key 35".utf8)))

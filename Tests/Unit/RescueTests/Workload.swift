@@ -37,6 +37,15 @@ struct Workload {
         commands.append(Command(kind: kind, proposer: .none, number: 0, body: body.bytes))
     }
 
+    /// Puts `key N`, outside of the model. About six of them fill a page.
+    mutating func addPuts(_ numbers: Range<Int>) {
+        for number in numbers {
+            add(.put, PutRequest(key: Array("key \(number)".utf8), value: Self.value(number)).encode)
+        }
+    }
+
+    static func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + repeatElement(0x2e, count: 600) }
+
     private mutating func number(_ range: Range<Int>) -> Int { Int.random(in: range, using: &generator) }
 
     private mutating func addRequest(_ step: Int) {

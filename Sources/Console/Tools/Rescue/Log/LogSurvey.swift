@@ -104,6 +104,11 @@ struct LogSurvey {
         return exists
     }
 
+    /// The last entry that revokes each lease.
+    var revocations: [LeaseID: LogIndex] {
+        Dictionary(leaseEvents.filter { !$0.isGrant }.map { ($0.lease, $0.index) }) { $1 }
+    }
+
     func leasesRevoked(through index: LogIndex) -> Set<LeaseID> {
         Set(leaseEvents.lazy.filter { !$0.isGrant && $0.index <= index }.map(\.lease))
     }

@@ -17,13 +17,14 @@ struct LogPatch {
 
     private let replay: Replay
     private let snapshot: StoreSnapshot
+    private let revocations: [LeaseID: LogIndex]
     private var changes: [[UInt8]: Change] = [:]
     /// The pages had the records of these changes. If the starting point does not, a compaction has removed them.
     private var anchored: Set<LogIndex> = []
 
     /// - Parameter replay: has not run.
     static func changes(before replay: Replay, _ plan: RescuePlan) throws -> [Change] {
-        var patch = LogPatch(replay: replay, snapshot: replay.store.snapshot())
+        var patch = LogPatch(replay: replay, snapshot: replay.store.snapshot(), revocations: plan.survey.revocations)
         var anchors = plan.survey.anchors[...]
         var previous: LogSurvey.Anchor?
         var writes = 0
@@ -59,7 +60,8 @@ struct LogPatch {
         // A write without a user was made while authentication was off. The others are judged by the rights of today.
         let then = caller.map { Caller(user: $0.user, revision: replay.auth.revision) }
         let isPermitted = caller?.user.isEmpty != false || replay.auth.permits(write, by: then)
-        guard try anchored.contains(index) || isPermitted && write.compare.allSatisfy(holds) else { return }
+        let isPossible = isPermitted && !write.success.contains { lacksLease($0, at: index) }
+        guard try anchored.contains(index) || isPossible && write.compare.allSatisfy(holds) else { return }
         for operation in write.success {
             var change = Change(key: [], index: nil, revisions: revisions)
             switch operation {
@@ -75,6 +77,12 @@ struct LogPatch {
             }
             if try storedRevision(of: change.key) ?? .zero < revisions.lowerBound { changes[change.key] = change }
         }
+    }
+
+    /// A lease that is gone now, and that no later entry revokes, was gone then too. The whole write has failed.
+    private func lacksLease(_ operation: RequestOp, at index: LogIndex) -> Bool {
+        guard case .put(let put) = operation, put.lease != .none, !replay.hasLease(put.lease) else { return false }
+        return revocations[put.lease, default: .zero] < index
     }
 
     private mutating func delete(_ deletion: DeleteRangeRequest, at revisions: ClosedRange<Revision>) throws {

@@ -128,7 +128,9 @@ final class Replay {
         case .members(let change):
             if index > start.commit.applied.index { configuration = change(configuration) }
             return
-        case .rules: guard index > start.commit.applied.index else { return }
+        case .rules:
+            // A patched start can precede an alarm that has ended since. The writes in between were refused.
+            guard index > start.commit.applied.index || request.command?.kind == .alarm else { return }
         case .write, .grant, .revoke, .compaction: guard index > start.index else { return }
         }
         guard var command = request.command else { return }

@@ -1,0 +1,57 @@
+import Base
+import Replica
+import Store
+import Testing
+
+@testable import QuarterdeckRescue
+
+/// The log also has the writes that the member has refused. A guess must not apply them.
+@Suite struct RefusedWriteTests {
+    private let victim = Array("victim".utf8)
+
+    private func setAlarm(_ isOn: Bool, in work: inout Workload) {
+        work.add(.alarm) {
+            $0.writeField(1, UInt64(isOn ? 1 : 2))
+            $0.writeField(2, UInt64(1))
+            $0.writeField(3, UInt64(1))
+        }
+    }
+
+    /// The page of one numbered put is lost.
+    private func rescuedValue(_ work: Workload, losing number: Int) throws -> [UInt8]? {
+        let member = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0)
+        try member.wipePages(with: Workload.value(number))
+        let result = try member.rescue()
+        #expect(!result.report.notice.isComplete)
+        return result.keys[victim]?.value
+    }
+
+    @Test func aPutUnderAnAlarmChangesNothing() throws {
+        var work = Workload(seed: 1, count: 0)
+        work.addPuts(0..<20)
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        work.addPuts(20..<30)
+        setAlarm(true, in: &work)
+        work.add(.put, PutRequest(key: victim, value: [2]).encode)
+        setAlarm(false, in: &work)
+        #expect(try rescuedValue(work, losing: 0) == [1])
+    }
+
+    @Test func aPutWithAnEndedLeaseDeletesNothing() throws {
+        var work = Workload(seed: 1, count: 0)
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        work.add(.leaseGrant) {
+            $0.writeField(1, Int64(600))
+            $0.writeField(2, Int64(7))
+        }
+        work.add(.put, PutRequest(key: [1], value: [1], lease: LeaseID(7)).encode)
+        work.add(.leaseRevoke) { $0.writeField(1, Int64(7)) }
+        work.addPuts(0..<20)
+        work.add(.put, PutRequest(key: victim, value: [2], lease: LeaseID(7)).encode)
+        work.addPuts(20..<40)
+        // No replay starts before this entry.
+        setAlarm(false, in: &work)
+        work.addPuts(40..<50)
+        #expect(try rescuedValue(work, losing: 20) == [1])
+    }
+}
