@@ -62,15 +62,7 @@ import Testing
     @Test(arguments: engines, [false, true])
     func theLogRestoresTheLastChanges(_ engine: MemberDirectory.Engine, losesBranches: Bool) throws {
         let member = try damagedMember(engine)
-        if losesBranches {
-            // Both formats mark a branch page with the flags 1.
-            let flagsOffset = engine == .etcd ? 8 : 10
-            try member.edit(member.database) { bytes in
-                for page in stride(from: 8_192, to: bytes.count, by: 4_096) where bytes[page + flagsOffset] == 1 {
-                    bytes.replaceSubrange(page..<page + 4_096, with: repeatElement(0, count: 4_096))
-                }
-            }
-        }
+        if losesBranches { try member.wipeBranchPages() }
         try forEachVictim(of: member) {
             try member.wipePages(with: Self.value($0, version: 2))
         } check: { result, name in

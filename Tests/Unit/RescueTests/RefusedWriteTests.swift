@@ -37,6 +37,22 @@ import Testing
         #expect(try rescuedValue(work, losing: 0) == [1])
     }
 
+    /// The read of a future revision fails the transaction. The revisions alone do not show which deletion has run.
+    @Test func aDeletionWithoutATombstoneDeletesNothing() throws {
+        var work = Workload(seed: 1, count: 0)
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        work.addPuts(0..<20)
+        work.add(.compaction, CompactionRequest(revision: Revision(15)).encode)
+        let read = RangeRequest(key: victim, revision: Revision(999))
+        work.add(.txn, TxnRequest(success: [.deleteRange(DeleteRangeRequest(key: victim)), .range(read)]).encode)
+        work.add(.deleteRange, DeleteRangeRequest(key: Array("key 1".utf8)).encode)
+        work.addPuts(20..<30)
+        let member = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0)
+        try member.wipeBranchPages()
+        let result = try member.rescue()
+        #expect(!result.report.notice.isComplete && result.keys[victim] != nil && result.keys.count == 30)
+    }
+
     @Test func aPutWithAnEndedLeaseDeletesNothing() throws {
         var work = Workload(seed: 1, count: 0)
         work.add(.put, PutRequest(key: victim, value: [1]).encode)

@@ -102,6 +102,16 @@ final class StoppedMember {
         }
     }
 
+    func wipeBranchPages() throws {
+        // Both formats mark a branch page with the flags 1.
+        let flagsOffset = engine == .etcd ? 8 : 10
+        try edit(database) { bytes in
+            for page in stride(from: 8_192, to: bytes.count, by: 4_096) where bytes[page + flagsOffset] == 1 {
+                bytes.replaceSubrange(page..<page + 4_096, with: repeatElement(0, count: 4_096))
+            }
+        }
+    }
+
     struct Result {
         var report: RescueReport
         /// As the saved snapshot has them.

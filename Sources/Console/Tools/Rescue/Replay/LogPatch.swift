@@ -118,7 +118,10 @@ struct LogPatch {
 
     private func isNeeded(_ change: Change) throws -> Bool {
         guard let index = change.index else {
-            return try storedRevision(of: change.key).map { isLost($0...$0) || isLost(change.revisions) } == true
+            // A deletion leaves a tombstone. Unless that is lost or compacted, the member has refused the deletion.
+            guard let stored = try storedRevision(of: change.key) else { return false }
+            let mayBeCompacted = change.revisions.lowerBound <= replay.start.commit.compacted
+            return isLost(change.revisions) || mayBeCompacted && isLost(stored...stored)
         }
         return isLost(change.revisions) && !anchored.contains(index)
     }
