@@ -65,6 +65,30 @@ import Testing
         #expect(session.cluster.watched.isEmpty)
     }
 
+    @Test func itsOwnWatchKeepsLittleMoreThanItShows() throws {
+        var session = Self.open(kind: .playground)
+        func watch() throws -> WatchSession {
+            try #require(session.model.screens[OverviewScreen.self].stream.own.selected)
+        }
+        let value = Array(String(repeating: "x", count: 20_000).utf8)
+        var revision: Revision = 100_000
+        for batch in 0..<40 {
+            var events: [ReceivedEvent] = []
+            for number in batch * 10..<batch * 10 + 10 {
+                revision += 1
+                let kv = KeyValue(
+                    key: Array("/orders/\(number)".utf8), value: value, modRevision: revision, version: 1, lease: 0)
+                events.append(ReceivedEvent(WatchEvent(kind: .put, kv: kv, previous: nil), at: session.model.now))
+            }
+            let id = try watch().id
+            session.tell(.watch(id, .events(events)))
+            session.wait(1_000)
+        }
+        let kept = try watch()
+        #expect(kept.total >= 400 && kept.log.weightBytes <= 4 << 20)
+        #expect(session.screen.contains("orders/399 "), "\(session.screen)")
+    }
+
     @Test(arguments: GoldenTests.sizes) func anAttachedClusterGetsNoReadUntilKeysIsOpened(size: Size) {
         var session = Self.open(size, kind: .attached)
         session.wait(20_000)

@@ -9,10 +9,15 @@ import QuarterdeckWidgets
 package struct StreamPreview: Sendable {
     /// The Watch view numbers its watches from 1.
     private static let firstID = 1 << 30
+    /// The panel shows only the newest rows. One change of etcd's largest default value, 1.5 MiB, needs 3 MiB.
+    private static let limitBytes = 4 << 20
 
-    private var own = WatchState()
+    private(set) var own = WatchState()
 
-    package init() { own.lastID = Self.firstID }
+    package init() {
+        own.lastID = Self.firstID
+        own.limitBytes = Self.limitBytes
+    }
 
     /// Whether the event may be of its own watch.
     package static func hears(_ event: DataEvent) -> Bool {

@@ -60,7 +60,7 @@ extension WatchScreen {
                 state.sessions[index].listRecent(rows: rows, at: now)
             }
             if let line = state.sessions[index].judge() { raiseAlarm(of: index, at: line) }
-            state.sessions[index].trim(limitBytes: WatchSession.limitBytes / state.sessions.count)
+            state.sessions[index].trim(limitBytes: state.limitBytes / state.sessions.count)
             if ticks { state.sessions[index].showBusy(isFocused: isShown && isSelected && isInBusy, at: now) }
             let next = state.sessions[index].log.nextNumber
             state.sessions[index].list.arrange(nextLine: next, atMilliseconds: now.milliseconds)

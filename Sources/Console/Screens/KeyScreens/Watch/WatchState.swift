@@ -26,6 +26,8 @@ package struct WatchState: Sendable {
     /// The rows of the Overview's panel. 0: it does not show the selected watch.
     package var previewRows = 0
     var lastID = 0
+    /// The budget that the watches share.
+    var limitBytes = WatchSession.limitBytes
 
     /// The place of the selected watch in `sessions`. nil: no watch is open.
     var index: Int? { list.selected.flatMap { id in sessions.firstIndex { $0.id == id } } }

@@ -34,7 +34,7 @@ package struct WatchSession: Sendable {
         var folds: Bool { !isPlain && family == nil && burst == nil && !filter.selects }
     }
 
-    /// The limit for the events of all watches together, by `weightBytes`.
+    /// The limit for the events of all watches in the Watch view, by `weightBytes`.
     static let limitBytes = 24 << 20
     static let pinLimit = 6
 
