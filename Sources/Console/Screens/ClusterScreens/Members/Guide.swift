@@ -85,7 +85,7 @@ extension Guide {
                 .text(#"If it answers logins with "invalid auth token", as etcd 3.5.1 can, restart it once."#),
             ]
         }
-        if new.isLearner { parts.append(.text("It gets the data as a learner, and votes once P has promoted it.")) }
+        if new.isLearner { parts.append(.text("It gets the data as a learner, and votes once it is promoted.")) }
         self.init("Start \(new.name)", parts)
     }
 
