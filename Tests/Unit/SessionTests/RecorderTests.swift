@@ -111,22 +111,4 @@ import Testing
         await runner.stop()
         #expect(runner.damage == nil)
     }
-
-    /// How long going back to the end of an hour takes: what happens when a person scrubs.
-    @Test(.enabled(if: ProcessInfo.processInfo.environment["QUARTERDECK_BENCH"] == "1")) func scrubbingAnHour() throws {
-        var model = Model(size: Size(columns: 120, rows: 36), now: Self.start, cluster: cluster())
-        var events: [RecordedEvent] = []
-        for second in 0..<3_600 as Range<Int64> {
-            let at = Self.start.advanced(byMilliseconds: second * 1_000)
-            events.append(RecordedEvent(at: at, event: .cluster(cluster(revision: Revision(second * 400)))))
-            for node in [1, 2, 3] as [MemberID] { events.append(RecordedEvent(at: at, event: .samples([NodeSample(node: node, atMicroseconds: at.milliseconds * 1_000, role: node == 1 ? .leader : .follower, term: 3, leader: 1, timerLeftMicroseconds: 900_000)]))) }
-            for part in 0..<5 as Range<Int64> {
-                events.append(RecordedEvent(at: at.advanced(byMilliseconds: part * 200), event: .canary((0..<10).map { CanaryWrite(dueMicroseconds: (at.milliseconds + part * 200 + $0 * 20) * 1_000, tookMicroseconds: 2_000, outcome: .acknowledged) })))
-            }
-            events.append(RecordedEvent(at: at, event: .workload(WorkloadSample(at: at, put: nil, read: nil, failed: 0, putBuckets: [0, 4, 28], verdict: ConsistencyVerdict(acknowledgedWrites: 5, confirmedWrites: 5)))))
-        }
-        let began = ContinuousClock.now
-        _ = update(&model, .data(.playback(Playback(events: events[...], restart: RecordingHeader(program: "test", start: Self.start, cluster: cluster())))), at: Self.start)
-        print("an hour of \(events.count) events heard in \(ContinuousClock.now - began)")
-    }
 }
