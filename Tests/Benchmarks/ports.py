@@ -10,7 +10,7 @@ import socket
 from collections.abc import Iterator
 
 BLOCK_SIZE = 100
-BLOCK_STARTS = range(23_000, 32_000, BLOCK_SIZE)
+BLOCK_STARTS = range(25_000, 32_000, BLOCK_SIZE)
 # A process with this many blocks reuses its oldest one, so a long run leaves ports for other processes.
 BLOCK_LIMIT = 8
 

@@ -7,8 +7,9 @@ import Synchronization
 /// time: the range is below the ports of outgoing connections, and a process claims whole blocks of it until it ends.
 /// Claims are visible to the tests of other users and checkouts.
 public enum TestPorts {
-    /// It excludes the ports of a playground's second and third node, 22379 and 32379.
-    static let range = 23_000..<32_000
+    /// It excludes the ports of a playground's second and third node, 22379 and 32379. It also excludes 23790 to 24789,
+    /// where a lesson's spare node takes any port that is not bound.
+    static let range = 25_000..<32_000
     static let blockSize = 100
     /// A process with this many blocks reuses its oldest one, so a long run leaves ports for other processes.
     static let blockLimit = 8
@@ -20,9 +21,13 @@ public enum TestPorts {
         try shared.withLock { allocator in try (0..<count).map { _ in try allocator.take(consecutive: 1) } }
     }
 
-    /// The `--base-port` for a playground. Each node gets ten ports.
+    /// The `--base-port` for a playground. Each node gets ten ports. A playground can grow to seven nodes, and their
+    /// ports then still are in a block of this process.
     public static func base(_ nodes: Int) throws -> Int {
-        try shared.withLock { try $0.take(consecutive: 10 * nodes) }
+        while true {
+            let first = try shared.withLock { try $0.take(consecutive: 10 * nodes) }
+            if first % blockSize + 10 * 7 <= blockSize { return first }
+        }
     }
 
     struct Allocator {

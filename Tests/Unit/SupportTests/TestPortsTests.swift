@@ -21,6 +21,15 @@ import Testing
         #expect(Set(blocks).count <= TestPorts.blockLimit)
     }
 
+    @Test func aPlaygroundThatGrowsStaysInItsBlock() throws {
+        for nodes in [3, 3, 3, 1, 5, 1, 1, 7, 3] {
+            let first = try TestPorts.base(nodes)
+            let lastPeerPort = first + 61
+            #expect(first / TestPorts.blockSize == lastPeerPort / TestPorts.blockSize)
+            #expect(!(23_790..<24_790).contains(first))
+        }
+    }
+
     @Test func aPlaygroundCanClaimItsPorts() throws {
         var allocator = TestPorts.Allocator()
         let first = try allocator.take(consecutive: 10)
