@@ -104,11 +104,6 @@ public final class ClientLedger {
         accounts.contains { $0.hasCalled && !$0.connections.isEmpty && $0.process != process }
     }
 
-    /// Whether a program has ever connected, apart from these processes. An unknown process counts after a call.
-    package func hasHadClient(besides processes: Set<Int>) -> Bool {
-        accounts.contains { $0.process == 0 ? $0.hasCalled : !processes.contains($0.process) }
-    }
-
     /// The answer to the program's next write is not to reach it. Returns false if there is no such program.
     @discardableResult
     public func setLosesNextAnswer(_ isOn: Bool, program: Int) -> Bool {

@@ -33,6 +33,27 @@ import Testing
         #expect(text.hasPrefix("quarterdeck: true ended without a request to the playground"), "\(text)")
     }
 
+    @Test func aServiceThatHasEndedIsNotTakenForTheCommand() throws {
+        let script: String = """
+            echo 'setup: etcdctl put a b && touch called' >Procfile
+            playground --procfile Procfile -- sh -c 'until [ -e called ]; do sleep 0.05; done'
+            """
+        let text: String = try output(of: script)
+        #expect(text.hasPrefix("quarterdeck: sh ended without a request to the playground"), "\(text)")
+    }
+
+    /// The client statistics give both processes one row, since they have the same name.
+    @Test func aLaterServiceDoesNotHideTheCommandsRequest() throws {
+        let script: String = """
+            echo 'web: until [ -e called ]; do sleep 0.05; done; exec etcdctl watch --rev 1 a >seen' >Procfile
+            playground --procfile Procfile -- sh -ec '
+                etcdctl put a b
+                touch called
+                until [ -s seen ]; do sleep 0.05; done'
+            """
+        #expect(try output(of: script) == "OK\n")
+    }
+
     @Test func aFileOfVariablesGivesLimitsTLSAndRootsPassword() throws {
         let script: String = """
             printf '%s\\n' ETCD_LISTEN_CLIENT_URLS=https://0.0.0.0:2379 ETCD_CERT_FILE=/no/file ETCD_MAX_TXN_OPS=2 \\

@@ -17,6 +17,7 @@ package final class ClientMonitor: @unchecked Sendable {
     /// The faults that have covered a connection. A pause has the processes of those connections.
     private var met: [ClientFault: Set<Int>] = [:]
     private var struck: (@Sendable (ClientFault) -> Void)?
+    private var clientHandler: (@Sendable (Int) -> Void)?
 
     /// Used only within `withLedger`.
     var socketWait = SocketWait()
@@ -89,10 +90,11 @@ package final class ClientMonitor: @unchecked Sendable {
     /// Whether another process has made calls and still has a connection.
     package var hasCaller: Bool { withLedger { ledger, _ in ledger.hasCaller(besides: Int(getpid())) } }
 
-    /// Whether a program has ever connected, apart from these processes.
-    package func hasHadClient(besides processes: Set<Int>) -> Bool {
-        withLedger { ledger, _ in ledger.hasHadClient(besides: processes) }
-    }
+    /// - Parameter handler: gets the process of each new connection, on an event loop, before the first response. If
+    ///   the process is not known, it gets 0 at the first call.
+    package func onClient(_ handler: @escaping @Sendable (Int) -> Void) { lock.withLock { clientHandler = handler } }
+
+    func announceClient(_ process: Int) { lock.withLock { clientHandler }?(process) }
 
     /// Answers a `LedgerQuery` in JSON. nil: the query cannot be read.
     package func report(json query: [UInt8]) -> [UInt8]? {

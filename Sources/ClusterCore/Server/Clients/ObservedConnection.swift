@@ -41,6 +41,7 @@ package final class ObservedConnection: GRPCCallObserver {
             counted.isSpared = monitor.sparesConsoles && process?.isConsole == true
             return counted
         }
+        if let process { monitor.announceClient(process.id) }
     }
 
     /// The number of its program in the ledger.
@@ -92,8 +93,10 @@ package final class ObservedConnection: GRPCCallObserver {
         guard !hasIntroduced, let counted else { return }
         hasIntroduced = true
         monitor.withLedger { counted.introduce(library: userAgent, certificate: certificate, at: $1) }
+        guard process == 0 else { return }
+        monitor.announceClient(0)
         // Without a process, its row and the faults of that row are known only now.
-        if process == 0 { gate?.updateSoon() }
+        gate?.updateSoon()
     }
 
     package func began(_ stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer?) {

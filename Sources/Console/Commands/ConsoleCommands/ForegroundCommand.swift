@@ -7,6 +7,7 @@ import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckSession
 import QuarterdeckSystem
+import Synchronization
 
 /// The command of `playground -- COMMAND`. It runs as under `env`, and the playground ends after it in the same way.
 struct ForegroundCommand {
@@ -61,9 +62,10 @@ struct ForegroundCommand {
         let removed = outer.keys.filter { inner[$0] == nil }
         let added = inner.filter { outer[$0.key] != $0.value }.map { "\($0)=\($1)" }.sorted()
         let changes = (removed + added).flatMap(\.utf8CString)
+        let hasCalled = observeCalls(to: playground)
         let error = qd_foreground_start(changes, changes.count, sharesOutput)
         let status = error == 0 ? awaitEnd(playground.board, session) : 0
-        if error == 0, !Self.hasHadClient(playground) {
+        if error == 0, !hasCalled() {
             // The real etcdctl refuses a flag beside its variable.
             let cure = ". If it gives etcdctl --endpoints, remove that flag, or run it with env -u ETCDCTL_ENDPOINTS"
             Say.complain(
@@ -77,10 +79,20 @@ struct ForegroundCommand {
         StandardStream.exit(ChildProcess.End(status: status).code)
     }
 
-    /// The nodes, the shop and the services of a Procfile still run, and do not count.
-    private static func hasHadClient(_ playground: RunningPlayground) -> Bool {
-        let own: Set<pid_t> = ProcessTree.descendants(of: getpid()).union([getpid()])
-        return playground.host.clients?.hasHadClient(besides: Set(own.map { Int($0) })) ?? true
+    /// Returns a function that reports whether the command may have called the playground since now.
+    ///
+    /// The nodes, the shop and the services of a Procfile do not count. A process outside our tree counts, since the
+    /// command may have started it as a daemon or in a container. Each client is judged when it connects, because
+    /// services start and end at any time.
+    private func observeCalls(to playground: RunningPlayground) -> () -> Bool {
+        guard let clients = playground.host.clients else { return { true } }
+        let hasCalled = Atomic(false)
+        clients.onClient { [process] client in
+            guard !hasCalled.load(ordering: .relaxed) else { return }
+            let starter = ProcessTree.lineage(of: pid_t(client)).first { $0 == process || $0 == getpid() }
+            if starter != getpid() { hasCalled.store(true, ordering: .relaxed) }
+        }
+        return { hasCalled.load(ordering: .relaxed) }
     }
 
     private func failure(_ number: Int32) -> CommandFailure {
