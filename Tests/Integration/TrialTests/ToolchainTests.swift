@@ -89,6 +89,11 @@ import Testing
         #expect(output.hasSuffix("--product quarterdeck\nearlier\n"))
     }
 
+    /// With that plan, SwiftPM also compiles protoc twice.
+    @Test func theTestsDoNotReuseThePlanOfRun() throws {
+        #expect(try output(of: "clone/Tests/run").contains("--build-tests --disable-build-manifest-caching"))
+    }
+
     @Test func onlyARejectedFlagIsLeftOut() throws {
         let output = try output(of: "REJECTED=-sil-verify-none clone/run")
         #expect(output.contains("-disable-llvm-verify -Xswiftc -Xfrontend -Xswiftc -enable-single-module"))
