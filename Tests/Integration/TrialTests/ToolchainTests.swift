@@ -89,9 +89,17 @@ import Testing
         #expect(output.hasSuffix("--product quarterdeck\nearlier\n"))
     }
 
-    /// With that plan, SwiftPM also compiles protoc twice.
-    @Test func theTestsDoNotReuseThePlanOfRun() throws {
-        #expect(try output(of: "clone/Tests/run").contains("--build-tests --disable-build-manifest-caching"))
+    @Test(arguments: [("protoc", false), ("quarterdeck", true)])
+    func theTestsReuseOnlyAPlanWithoutProtoc(program: String, isKept: Bool) throws {
+        let output = try output(
+            of: """
+                mkdir -p clone/.build/quick
+                echo '  "test": ["<Base.module>","<\(program)-release.exe>"]' >clone/.build/quick/release.yaml
+                trap 'ls clone/.build/quick' EXIT
+                clone/Tests/run
+                """)
+        #expect(output.contains("--build-tests"))
+        #expect(output.contains("release.yaml") == isKept)
     }
 
     @Test func onlyARejectedFlagIsLeftOut() throws {
