@@ -170,6 +170,27 @@ extension Integration.StoredDataTests {
         #expect(try playground.waitForExit(seconds: 60) == 0)
     }
 
+    @Test func aGrownPlaygroundAndItsRecordingOpenWhole() async throws {
+        let scratch = try Scratch()
+        let file = Checkout.fixtures + "/StoredData/files-00c0adea.tar.xz"
+        try await run("tar", "-xJf", file, "-C", scratch.path, "--strip-components=1", in: scratch)
+        // The shop's leases may end after the start.
+        let script = """
+            for port in 21900 21910 21920 21930; do
+                export ETCDCTL_ENDPOINTS=127.0.0.1:$port
+                etcdctl --command-timeout 60s get /shop/config/ --prefix --count-only -w fields | grep Count
+                etcdctl endpoint hashkv --rev 349 -w fields | grep '"Hash"'
+            done
+            """
+        try await eventually("the members' ports are free") { (21_900...21_932).allSatisfy(LoopbackPort.isFree) }
+        let (status, process) = try await scratch.runQuarterdeck(
+            ["playground", "--data-dir", scratch.file("playground"), "--", "sh", "-ec", script])
+        let members = String(repeating: "\"Count\" : 86\n\"Hash\" : 909524733\n", count: 4)
+        #expect(status == 0 && process.output == members, "\(process.output)\(process.errors)")
+        let (_, report) = try await scratch.runQuarterdeck(["report", scratch.file("session.qdr")])
+        #expect(report.output.contains("n3") && report.output.contains("n4"), "\(report.output)\(report.errors)")
+    }
+
     private func run(_ command: String..., in scratch: Scratch) async throws {
         let process = try ChildProcess(command, in: scratch)
         try await eventually("the end of \(command)", seconds: 120) { process.status != nil }
