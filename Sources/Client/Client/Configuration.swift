@@ -93,7 +93,7 @@ public struct ClientConfiguration: Sendable {
     package var resolver: (any Resolver & Sendable)?
     /// Leads connections to the endpoints through a tunnel. nil: this machine reaches them itself.
     package var route: (any ConnectionRoute)?
-    /// A Quarterdeck node that has restarted without a quorum answers, though its state may be older than it has shown.
+    /// A Quarterdeck node that is not ready responds from its old state, if it can check the login.
     /// For tools that show and repair members.
     package var acceptsOldState = false
     /// Calls that name an endpoint get connections of their own, so that probes do not queue behind values.

@@ -115,6 +115,10 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     case heartbeatsWaitForJobs
     /// A member that has restarted serves reads before it has applied what it may have shown.
     case servesOldStateAfterRestart
+    /// A member that joins serves clients from its empty store.
+    case joinerIsReadyAtOnce
+    /// A member that has applied its whole log serves clients, whatever the cluster has committed in its absence.
+    case readyWithOwnLog
     /// A watcher whose events came back unsent is not owed them again.
     case returnedEventsAreLost
     /// A renewal overtakes an entry that grants or ends its lease.

@@ -99,6 +99,9 @@ extension ServiceError {
     public static let invalidAuthMgmt = ServiceError(.invalidArgument, "etcdserver: invalid auth management")
     public static let authOldRevision = ServiceError(.invalidArgument, "etcdserver: revision of auth store is old")
     public static let noLeader = ServiceError(.unavailable, "etcdserver: no leader")
+    /// etcd does not have this error. Only a caller that asks for an old state gets it.
+    package static let cannotCheckLogin = ServiceError(
+        .unavailable, "etcdserver: this member has not caught up since its start, and cannot check a login yet")
     public static let notLeader = ServiceError(.failedPrecondition, "etcdserver: not leader")
     public static let leaderChanged = ServiceError(.unavailable, "etcdserver: leader changed")
     public static let notCapable = ServiceError(.unavailable, "etcdserver: not capable")

@@ -42,6 +42,7 @@ extension Replica {
                 leadership.absentSince = nil
                 leadership.lastChange = now
                 askNewLeader(into: &effects)
+                if readiness.phase == .withoutLeader { leadership.mustAskAgain = true }
             }
         case .roleChanged(let role, _, _):
             // The lease clock is the leader's alone; it starts when the first entry of its term is applied.

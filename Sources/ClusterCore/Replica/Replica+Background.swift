@@ -14,7 +14,7 @@ extension Replica {
 
     /// Whether new calls and streams that need a leader are refused. etcd takes no call before its first leader, so
     /// those wait.
-    var refusesForLackOfLeader: Bool {
+    package var refusesForLackOfLeader: Bool {
         leadership.isAbsent || options.failsLikeEtcd && raft.leader == .none && leadership.lastChange != nil
     }
 

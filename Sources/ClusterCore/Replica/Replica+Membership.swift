@@ -1,5 +1,6 @@
 import Base
 import DequeModule
+import QuarterdeckAuth
 import Raft
 import Store
 
@@ -15,6 +16,9 @@ extension Replica {
         var number: UInt64
         var token: RequestToken
         var request: MembershipRequest
+        var credential: Credential
+        /// A read round is under way, behind which the caller is judged again.
+        var isConfirming = false
         /// In which a leader was asked; zero: none was yet. A leader takes a wish only in the term that it names, so once an entry of a later
         /// term is applied, it was applied by then or never will be, and another may be asked.
         var term: Term
@@ -38,26 +42,55 @@ extension Replica {
 
     // MARK: The asker's side
 
-    func takeChange(_ request: MembershipRequest, _ token: RequestToken, at now: Instant, into effects: inout ReplicaEffects) {
+    func takeChange(
+        _ request: MembershipRequest, _ token: RequestToken, from credential: Credential, at now: Instant,
+        into effects: inout ReplicaEffects
+    ) {
         guard changes.pending.count < Replica.maxQueuedChanges else {
             return effects.refuse(token, at: .membershipChanges)
         }
-        changes.pending.append(PendingChange(number: proposals.nextNumber, token: token, request: request, term: .zero, startedAt: now,
-                                            deadline: now + options.requestTimeout))
+        changes.pending.append(
+            PendingChange(
+                number: proposals.nextNumber, token: token, request: request, credential: credential, term: .zero,
+                startedAt: now, deadline: now + options.requestTimeout))
         proposals.nextNumber += 1
     }
 
-    /// Asks the leader, if there is one, what no leader was asked yet.
+    /// Gives the leader, if there is one, the changes that no leader has.
+    ///
+    /// The entry of a change does not name its caller, so only this member checks the rights. A leader that has applied
+    /// an entry of its term has the cluster's accounts, or else cannot commit. Any other member needs a read round.
     func askChanges(at now: Instant, into effects: inout ReplicaEffects) {
         guard !changes.pending.isEmpty, raft.leader != .none else { return }
-        for at in changes.pending.indices where changes.pending[at].term == .zero {
-            changes.pending[at].term = raft.term
-            let change = changes.pending[at]
-            if raft.isLeader {
-                queueChange(change.request, asker: id, number: change.number, at: now, into: &effects)
-            } else {
-                send(.changeMembership(number: change.number, term: raft.term, change.request), to: raft.leader, into: &effects)
+        let isCurrent: Bool = raft.isLeader && applied.term == raft.term || !options.confirmsOwnState
+        for change in changes.pending where change.term == .zero && !change.isConfirming {
+            if isCurrent {
+                confirmChange(change.number, at: now, into: &effects)
+            } else if let at = changes.pending.firstIndex(where: { $0.number == change.number }) {
+                changes.pending[at].isConfirming = true
+                reads.questions.append(.change(number: change.number))
             }
+        }
+    }
+
+    /// Judges the caller by this member's accounts, which are current, and sends the change.
+    func confirmChange(_ number: UInt64, at now: Instant, into effects: inout ReplicaEffects) {
+        // Its client may have given up during the round.
+        guard let at = changes.pending.firstIndex(where: { $0.number == number }) else { return }
+        changes.pending[at].isConfirming = false
+        guard raft.leader != .none else { return }
+        let change: PendingChange = changes.pending[at]
+        do throws(ServiceError) {
+            guard case .caller(let caller) = recognise(change.credential, at: now) else { throw .invalidAuthToken }
+            if options.confirmsOwnState { try auth.requireRoot(caller) }
+        } catch {
+            return changeRefused(number, error, into: &effects)
+        }
+        changes.pending[at].term = raft.term
+        if raft.isLeader {
+            queueChange(change.request, asker: id, number: number, at: now, into: &effects)
+        } else {
+            send(.changeMembership(number: number, term: raft.term, change.request), to: raft.leader, into: &effects)
         }
     }
 

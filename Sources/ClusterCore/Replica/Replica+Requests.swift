@@ -54,12 +54,13 @@ extension Replica {
             listLeases(for: token, by: caller, at: now, into: &effects)
         case .members(let linearizable):
             if linearizable {
-                reads.questions.append(.members(token))
+                // The caller is judged again behind the round.
+                reads.questions.append(.request(token, .members(linearizable: false), credential))
             } else {
-                effects.answers.append((token, .members(membership.members)))
+                effects.answers.append((token, .members(knownMembers)))
             }
         case .changeMembership(let request):
-            takeChange(request, token, at: now, into: &effects)
+            takeChange(request, token, from: credential, at: now, into: &effects)
         case .status:
             effects.answers.append((token, .status(status())))
         case .moveLeader(let target):
@@ -250,10 +251,15 @@ extension Replica {
     }
 
     func readReady(_ id: ReadID, index: LogIndex) {
+        if readiness.phase == .asking(id) { readiness.phase = .applying(through: index) }
         if let at = reads.batches.firstIndex(where: { $0.id == id }) { reads.batches[at].index = index }
     }
 
     func readRefused(_ id: ReadID) {
+        if readiness.phase == .asking(id) {
+            readiness.phase = .withoutLeader
+            leadership.mustAskAgain = true
+        }
         guard let at = reads.batches.firstIndex(where: { $0.id == id }) else { return }
         reads.batches[at].waitsForLeader = true
         counters.readIndexesFailed += 1
@@ -316,8 +322,11 @@ extension Replica {
 
     private func answer(_ question: Question, at now: Instant, into effects: inout ReplicaEffects) {
         switch question {
-        case .members(let token):
-            effects.answers.append((token, .members(membership.members)))
+        case .change(let number):
+            confirmChange(number, at: now, into: &effects)
+            leadership.mustAskAgain = true
+        case .renewal(let number):
+            confirmRenewal(number, at: now, into: &effects)
         case .request(let token, let request, let credential):
             take(request, token, from: credential, hasWaited: true, at: now, into: &effects)
             leadership.mustAskAgain = true
@@ -412,7 +421,8 @@ extension Replica {
 
     // MARK: Questions for the leader
 
-    func ask(_ question: LeaderQuestion, into effects: inout ReplicaEffects) {
+    /// - Parameter isRetry: the question has waited, so its caller may have lost a right since it was judged.
+    func ask(_ question: LeaderQuestion, isRetry: Bool = false, into effects: inout ReplicaEffects) {
         var question = question
         if raft.isLeader {
             if let wantsKeys = question.wantsKeys {
@@ -432,7 +442,31 @@ extension Replica {
         }
         leadership.questions[number] = question
         leadership.questionsDue = min(leadership.questionsDue, question.deadline)
-        send(question, number, into: &effects)
+        if isRetry { resend(question, number, into: &effects) } else { send(question, number, into: &effects) }
+    }
+
+    /// This member may have been cut off while the accounts changed, and the leader does not know the caller. So a
+    /// renewal is judged again behind a read round. The keys of a lease have such a round anyway.
+    private func resend(_ question: LeaderQuestion, _ number: UInt64, into effects: inout ReplicaEffects) {
+        guard question.wantsKeys == nil, options.confirmsOwnState, raft.leader != .none else {
+            return send(question, number, into: &effects)
+        }
+        reads.questions.append(.renewal(number: number))
+        leadership.mustAskAgain = true
+    }
+
+    private func confirmRenewal(_ number: UInt64, at now: Instant, into effects: inout ReplicaEffects) {
+        // During the round it may have been answered, given up, or asked under another number.
+        guard let question = leadership.questions[number] else { return }
+        guard !auth.isRoot(question.caller) else { return send(question, number, into: &effects) }
+        // The check may take a job, and nothing else may answer the client during it.
+        leadership.questions[number] = nil
+        ifMayRenew(question.lease, question.token, by: question.caller, at: now, into: &effects) { replica, _, out in
+            guard !replica.isLeader else { return replica.ask(question, into: &out) }
+            replica.leadership.questions[number] = question
+            replica.leadership.questionsDue = min(replica.leadership.questionsDue, question.deadline)
+            replica.send(question, number, into: &out)
+        }
     }
 
     /// Sends only to the current leader, which takes the message as a confirmation of its leadership.
@@ -463,7 +497,7 @@ extension Replica {
         let waiting = leadership.questions.filter { $0.value.askedLeader != raft.leader || $0.value.askedTerm != raft.term }.sorted { $0.key < $1.key }
         for (number, question) in waiting {
             leadership.questions.removeValue(forKey: number)
-            ask(question, into: &effects)
+            ask(question, isRetry: true, into: &effects)
         }
     }
 
@@ -472,7 +506,11 @@ extension Replica {
     func askForAnswers(into effects: inout ReplicaEffects) {
         guard !leadership.questions.isEmpty else { return }
         for (number, question) in leadership.questions.sorted(by: { $0.key < $1.key }) {
-            if question.isOld { send(question, number, into: &effects) } else { leadership.questions[number]!.isOld = true }
+            if question.isOld {
+                resend(question, number, into: &effects)
+            } else {
+                leadership.questions[number]!.isOld = true
+            }
         }
     }
 
@@ -563,9 +601,9 @@ extension Replica {
         case .stream(let stream):
             resumeWatches(on: stream, at: now, into: &effects)
         case .expiries: leaseDuties.isConfirmingExpiries = false
-        // Its `LeaderQuestion` has a deadline of its own.
-        case .leaseKeys: break
-        case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _):
+        // The `LeaderQuestion` or `PendingChange` has a deadline of its own.
+        case .leaseKeys, .renewal, .change: break
+        case .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _):
             effects.answers.append((token, .failed(.timeout)))
         case .renew(_, .peer(let peer, let number)), .leaseState(_, _, .peer(let peer, let number)):
             send(.notLeader(number: number), to: peer, into: &effects)

@@ -196,12 +196,15 @@ extension Replica {
 
     /// What a read round answers besides plain reads.
     enum Question {
-        case members(RequestToken)
         case renew(LeaseID, Asker)
         case leaseState(LeaseID, wantsKeys: Bool, Asker)
         /// This member adds the keys of a lease to the leader's answer to the `LeaderQuestion` with this number.
         case leaseKeys(number: UInt64)
-        /// A request whose token this member may not have heard of yet.
+        /// The caller of the `LeaderQuestion` with this number is judged again, before its renewal is sent again.
+        case renewal(number: UInt64)
+        /// The caller of the `PendingChange` with this number is judged again, before a leader gets the change.
+        case change(number: UInt64)
+        /// A request that is judged behind the round, such as one whose token this member may not have applied yet.
         case request(RequestToken, Request, Credential)
         /// A stream whose watchers wait for the same.
         case stream(WatchStreamID)
@@ -209,8 +212,9 @@ extension Replica {
         case expiries(dueBy: Instant)
         var clientToken: RequestToken? {
             switch self {
-            case .members(let token), .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _): token
-            case .renew(_, .peer), .leaseState(_, _, .peer), .leaseKeys, .stream, .expiries: nil
+            case .renew(_, .client(let token, _)), .leaseState(_, _, .client(let token, _)), .request(let token, _, _):
+                token
+            case .renew(_, .peer), .leaseState(_, _, .peer), .leaseKeys, .renewal, .change, .stream, .expiries: nil
             }
         }
     }

@@ -26,7 +26,7 @@ extension Replica {
             electionSpan: timer?.length ?? .zero, awaitedCount: proposals.numberOfToken.count)
     }
 
-    /// Changes with the users, the roles and the switch of authentication.
+    /// Grows with each change of the users, the roles and the switch of authentication.
     package var rightsVersion: UInt64 { ReplicaStatus.rightsVersion(auth.revision, isEnabled: auth.isEnabled) }
 
     package func termStarts(limit: Int) -> [LogPosition] { raft.termStarts(limit: limit) }
@@ -43,6 +43,8 @@ extension Replica {
 extension ReplicaStatus {
     /// As `Replica.rightsVersion`.
     package var rightsVersion: UInt64 { Self.rightsVersion(authRevision, isEnabled: isAuthEnabled) }
+
+    package static func isAuthEnabled(inRightsVersion version: UInt64) -> Bool { version & 1 == 1 }
 
     fileprivate static func rightsVersion(_ revision: UInt64, isEnabled: Bool) -> UInt64 {
         revision << 1 | (isEnabled ? 1 : 0)

@@ -42,8 +42,7 @@ public final class Replica {
     var backlog = Backlog()
     var jobs = Jobs()
     var watches = Watches()
-    /// The end of the log when this process started.
-    private let lastAtStart: LogPosition
+    var readiness = Readiness()
     var proposals: Proposals
     var callers = Callers()
     var reads = Reads()
@@ -82,7 +81,6 @@ public final class Replica {
             restart.foundingContext = MembershipEntry(change: .found(state.membership.members)).encoded()
         }
         raft = RaftCore(id: id, options: options.raft, restart: restart, generator: generator.split("raft"), now: now)
-        lastAtStart = restart.entries.last.map { LogPosition(index: $0.index, term: $0.term) } ?? restart.start
         leases = state.leases
         membership = state.membership
         contacts = state.contacts
@@ -110,24 +108,13 @@ public final class Replica {
         proposals = Proposals(nextNumber: UInt64(incarnation) << 32 | 1)
         leadership = Leadership(nextCheck: now + options.raft.electionTimeout)
         sizeChanged(to: disk.size)
+        beginReadiness(log: restart.entries)
     }
 
     public var isLeader: Bool { raft.isLeader }
     public var leader: MemberID { raft.leader }
     public var term: Term { raft.term }
     public var revision: Revision { jobs.running?.figures.revision ?? store.revision }
-
-    /// The member has restarted, and may have shown a newer state before. Its owner should answer no read from it yet.
-    ///
-    /// The commit index is not durable. But the member applies only entries that its log has durably, so all that it
-    /// has shown is in the log that it started with. It is back when it has applied that log, or an entry of a later
-    /// term: an entry of an earlier term cannot be committed after that one.
-    public var mayBeBehindItself: Bool {
-        #if PlantedFaults
-        if planted(.servesOldStateAfterRestart) { return false }
-        #endif
-        return applied.index < lastAtStart.index && applied.term <= lastAtStart.term
-    }
 
     /// As the table of members says: one that is to vote and still catches up serves clients like any other.
     public var isLearner: Bool { (membership.member(id) ?? contacts.first { $0.id == id })?.isLearner ?? false }
@@ -226,9 +213,10 @@ public final class Replica {
     }
 
     private func giveToConsensus(at now: Instant, wall: WallTime, into effects: inout ReplicaEffects) {
+        askForReadiness(at: now, wall: wall)
         propose(at: now, wall: wall)
-        startReads(at: now, wall: wall)
         askChanges(at: now, into: &effects)
+        startReads(at: now, wall: wall)
         proposeChanges(at: now, wall: wall, into: &effects)
     }
 
@@ -286,7 +274,7 @@ public final class Replica {
             watchers: keys.watchers, alarms: alarms, isLearner: isLearner, membership: membership, counters: counters,
             store: keys.store, pendingRequests: pendingRequests, isAuthEnabled: auth.isEnabled,
             authRevision: auth.revision, isLeaderless: refusesForLackOfLeader)
-        status.mayBeBehindItself = mayBeBehindItself
+        status.isReady = isReady
         return status
     }
 

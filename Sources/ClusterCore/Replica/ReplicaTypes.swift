@@ -115,8 +115,8 @@ public struct ReplicaStatus: Sendable {
     public var authRevision: UInt64 = 1
     /// No leader is known for three election timeouts: calls with `hasleader` are refused.
     public var isLeaderless = false
-    /// See `Replica.mayBeBehindItself`.
-    package var mayBeBehindItself = false
+    /// See `Replica.isReady`.
+    public var isReady = true
 }
 
 /// The memory that a member's own queues take, in bytes.
@@ -349,6 +349,9 @@ public struct ReplicaOptions: Sendable {
     package var maxPendingBytes = 512 << 20
     /// The owner runs `ReplicaEffects.job` and reads `unreadAnswers`. Otherwise the member does both on its loop.
     package var usesJobs = false
+    /// A read round precedes readiness, and each request that was judged without the current leader. Only the
+    /// simulator's profile `ambush` switches it off, because lessons name its seeds.
+    package var confirmsOwnState = true
     /// nil: the owner does not carry out the effects that make files smaller.
     package var diskBudget: DiskBudget?
     /// The work of a turn on the loop, for entries, watch requests and lease requests each.

@@ -10,6 +10,7 @@ import Store
 // The start of a node: open its files, connect the parts, listen, and run.
 extension Node {
     /// Loads the files and starts to listen. Returns when clients and peers can connect; does not wait for a leader.
+    /// Calls wait until the member is ready (`ReplicaStatus.isReady`).
     public static func start(_ configuration: NodeConfiguration, in environment: NodeEnvironment)
         async throws(NodeError) -> Node
     {
@@ -79,11 +80,14 @@ extension Node {
             generator: generator.split("snapshots \(identity.member)"), metrics: member.metrics, logger: member.logger,
             dialer: member.tls.dialer, finished: { mailbox.post(.snapshotSent(to: $0, succeeded: $1)) })
         let outlets = ReplicaDriver.Outlets(
-            threads: threads, peers: peers, snapshots: snapshots, ending: ending, observe: environment.observe)
+            threads: threads, peers: peers, snapshots: snapshots, ending: ending, observe: environment.observe,
+            onReady: environment.onReady)
         let driver = ReplicaDriver(
             member, replica: replica, mailbox: mailbox, outlets: outlets, in: environment, life: life)
         peers.note = { [weak driver] in driver?.note($0) }
         peers.memberList = { [weak driver] in driver?.knownMembers ?? [] }
+        peers.ownRights = { [weak driver] in driver?.reportedRightsVersion }
+        peers.recordRights = { [weak driver] in driver?.recordRights($0, of: $1) }
         return driver
     }
 

@@ -70,7 +70,7 @@ public final class Node: @unchecked Sendable {
 
     // MARK: Reading
 
-    /// The member's latest picture of itself; nil before its first turn.
+    /// The member's latest picture of itself.
     public var status: ReplicaStatus? { driver.published }
 
     // MARK: Ending

@@ -31,6 +31,8 @@ public struct NodeEnvironment: Sendable {
     /// A founder of a new cluster opens its client ports when it has a leader and is listed as started, as etcd does,
     /// or after an election timeout. `Node.start` waits for that.
     package var awaitsFirstLeader = false
+    /// Called once on the member's loop, when it is ready. See `Replica.isReady`.
+    package var onReady: (@Sendable () -> Void)?
     /// Counts the calls of each program. nil: they are not counted.
     package var clients: ClientMonitor?
     /// Holds the consensus messages that the node receives. `clock` must be one of its clocks.

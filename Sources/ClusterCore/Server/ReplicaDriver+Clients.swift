@@ -15,7 +15,7 @@ extension ReplicaDriver {
                 driver.deliveries.append(ReplicaDelivery())
             }
             driver.ports[Int(port.number)] = port
-            if driver.isBack { driver.tellIsBack(port) }
+            driver.sendStartProgress(to: port)
         }
     }
 
@@ -97,11 +97,5 @@ extension ReplicaDriver {
             guard let port = ports[number] else { continue }
             port.eventLoop.execute { [delivery] in port.deliver(delivery) }
         }
-    }
-
-    func tellIsBack(_ port: any ClientLoopPort) {
-        var delivery = ReplicaDelivery()
-        (delivery.isMemberBack, delivery.revision) = (true, replica.revision)
-        port.eventLoop.execute { [delivery] in port.deliver(delivery) }
     }
 }

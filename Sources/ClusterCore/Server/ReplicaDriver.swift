@@ -19,6 +19,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         let ending: NodeEnding
         /// Called on the loop for each note, with the time at which it happened.
         let observe: (@Sendable (ReplicaNote, WallTime) -> Void)?
+        let onReady: (@Sendable () -> Void)?
     }
 
     let identity: NodeIdentity
@@ -31,8 +32,9 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     let outlets: Outlets
     var memory: MemberMemory
     private var pace = TurnPace()
-    /// The client loops know that the member is not behind itself.
-    var isBack: Bool
+    var survey: AccountSurvey
+    /// As the client loops know it.
+    var startProgress = StartProgress(stage: .starting)
     let clock: any NodeClock
     let logger: Logger
     private var warnings = ThrottledLog()
@@ -94,9 +96,9 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         defragmenter = Defragmenter(loop: loop, logger: logger)
         publisher = ObserverPublisher(life: life, membership: replica.memberList)
         memory = MemberMemory(member.budget) { mailbox.fill { _ in } }
-        isBack = !replica.mayBeBehindItself
-        // Client loops start before the first turn, and must know.
-        if !isBack { publishedStatus.withLockedValue { $0 = replica.status() } }
+        survey = AccountSurvey(peers: replica.peers.map(\.id))
+        // Client loops start before the first turn, and must know that the member is not ready.
+        publishedStatus.withLockedValue { $0 = replica.status() }
     }
 
     // MARK: Any thread
@@ -131,6 +133,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             guard let self else { return }
             self.loop.execute { self.clockChanged() }
         }
+        beginSurvey()
         turn()
     }
 
@@ -276,12 +279,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             publishesAtOnce = true
             publish(at: now)
         }
+        reportStartProgress()
         deliver()
-        if !isBack, !replica.mayBeBehindItself {
-            (isBack, publishesAtOnce) = (true, true)
-            publish(at: now)
-            for case let port? in ports { tellIsBack(port) }
-        }
         if answersFirst { sendMessages(at: now) }
         for note in effects.notes {
             take(note, at: now, wall: wall, wallMicroseconds: stamp)

@@ -15,8 +15,7 @@ public struct ReplicaDelivery: Sendable {
     var unreadAnswers: [UnreadAnswer] = []
     /// Counts `watch` in the memory budget until the loop has taken it.
     var reservation: MemoryBudget.Reservation?
-    /// The member is back at the state that it showed before its restart.
-    var isMemberBack = false
+    var startProgress: StartProgress?
     /// News for the loop's Observe streams.
     var observed: ObserverNews?
     /// Of the member when it answered: for headers of answers that come without them.
@@ -24,7 +23,7 @@ public struct ReplicaDelivery: Sendable {
     public init() {}
     public var isEmpty: Bool {
         answers.isEmpty && grants.isEmpty && watch.isEmpty && leaderlessStreams.isEmpty && observed == nil
-            && overloadedStreams.isEmpty && unreadAnswers.isEmpty && !isMemberBack
+            && overloadedStreams.isEmpty && unreadAnswers.isEmpty && startProgress == nil
     }
 }
 

@@ -309,6 +309,7 @@ public struct Dials: Sendable {
         if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
         dials.options.raft.keepsFirstTimeout = profile == .ambush
         dials.options.raft.savesMessages = profile != .ambush
+        dials.options.confirmsOwnState = profile != .ambush
         dials.options.raft.backsOff = profile != .ambush
         dials.options.raft.comparesDiskWithHeirs = profile != .ambush
         if profile != .ambush { dials.drawLogLimits(using: &generator) }

@@ -121,6 +121,7 @@ extension PlantedFault {
         #if PLANTED_FAULTS
         // Of three voters, the leader and one follower are a quorum. With few kinds of fault, more are transfers.
         if self == .trustsAnyAskingFollower { return dials.nodes >= 5 && dials.faults.count <= 8 }
+        if self == .joinerIsReadyAtOnce { return dials.faults.contains(.membership) && dials.users > 0 }
         #endif
         return !isOfTheAccounts || dials.users > 0
     }
@@ -131,7 +132,8 @@ extension PlantedFault {
         switch self {
         case .foundersWaitForTimers: .clean
         case .heartbeatsWaitForJobs, .returnedEventsAreLost, .renewalsOvertakeRevocations: .heavy
-        case .servesOldStateAfterRestart: .restarts
+        case .servesOldStateAfterRestart, .readyWithOwnLog: .restarts
+        case .joinerIsReadyAtOnce: .busy
         case .trustsSilentNearestVoters, .keepsDeadlineOfSentNotices, .trustsAnyAskingFollower: .sequential
         case .trustsOldConfirmations: .busy
         default: nil

@@ -85,7 +85,7 @@ extension Simulation {
         if let firstLedTerm, process.seen.term > firstLedTerm {
             return Violation("steady-leader", "term \(process.seen.term) began, though no fault has struck")
         }
-        guard !process.replica.mayBeBehindItself else { return nil }
+        guard dials.options.confirmsOwnState, process.replica.isReady else { return nil }
         let shown = exchange(&node.shownRevision, with: process.seen.revision)
         guard process.seen.revision < shown else { return nil }
         return Violation("never-back", "the member has shown revision \(shown), and serves \(process.seen.revision)")

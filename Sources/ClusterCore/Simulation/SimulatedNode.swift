@@ -126,6 +126,9 @@ final class SimulatedNode {
         var storeNumber: UInt64
         var effects = ReplicaEffects()
         var mailbox: [ReplicaEvent] = []
+        /// The calls that wait until the member is ready, each with the time at which its client gives up.
+        var held: [(event: ReplicaEvent, deadline: Moment)] = []
+        var earlyClient: EarlyClient?
         var returned: [(stream: WatchStreamID, responses: ReturnedResponses)] = []
         var hasJobRun = false
         var hasSideJobRun = false

@@ -60,6 +60,8 @@ public final class Simulation {
     var jobChance: SeededGenerator
     /// The term of the first leader, in a profile that allows no other.
     var firstLedTerm: UInt64?
+    /// The committed entries after which authentication was off.
+    private(set) var commitsWithoutAuth = 0
     private var nodeSeeds: SeededGenerator
     private var processes: UInt32 = 0
     private var membershipIndex: UInt64 = 0
@@ -248,6 +250,7 @@ public final class Simulation {
         statistics.starts += 1
         report(.started(node.id, name: "n\(node.number)", lostEntries: node.lastIndexAtEnd > shadow.last ? shadow.last + 1...node.lastIndexAtEnd : nil))
         trace?.add(self, "n\(node.number) starts, term \(process.seen.term) applied \(process.seen.applied) last \(shadow.last)")
+        if dials.options.confirmsOwnState { process.earlyClient = EarlyClient(calling: node, in: self) }
         if opened.state.configuration.voters == [node.id], !opened.state.configuration.isJoint { post(.campaign, to: node) }
         scheduleTurn(node, process)
     }
@@ -342,7 +345,7 @@ public final class Simulation {
 
     /// The loop takes it up at once, or later together with what else comes by then.
     private func arrived(_ event: ReplicaEvent, at node: SimulatedNode) {
-        guard let process = node.process else { return }
+        guard let process = node.process, !hold(event, at: process) else { return }
         process.mailbox.append(event)
         if process.isTurnDue || node.isPaused { return }
         if scheduling.next() & 3 != 0 { turn(node) } else { scheduleTurn(node, process) }
@@ -397,7 +400,8 @@ public final class Simulation {
         carryOut(node, process)
         guard violation == nil, node.process === process else { return }
         let elections = invariants.elections
-        fail(invariants.turned(node, process, at: time, nodes) { index, entry in world.committed(index, entry, in: self) }, node)
+        fail(invariants.turned(node, process, at: time, nodes, firstCommitted: committed), node)
+        fail(process.earlyClient?.check(in: self), node)
         if invariants.elections > elections {
             world.setStable(since: nil)
             nemesis.elected(node, self)
@@ -413,7 +417,13 @@ public final class Simulation {
             install()
             if dials.options.usesJobs { scheduleTurn(node, process) }
         }
+        releaseHeldCalls(node, process)
         arm(node, process)
+    }
+
+    private func committed(_ index: UInt64, _ entry: Ledger.Version) -> Violation? {
+        defer { if !world.truth.accounts.isEnabled { commitsWithoutAuth += 1 } }
+        return world.committed(index, entry, in: self)
     }
 
     private func arm(_ node: SimulatedNode, _ process: SimulatedNode.Process) {
@@ -459,6 +469,7 @@ public final class Simulation {
         if let job = effects.sideJob { startSideJob(job, on: node) }
         for unread in effects.unreadAnswers { startReading(unread, on: node) }
         for peer in effects.snapshots { begin(SnapshotTransfer(from: node, to: peer, self)) }
+        process.earlyClient?.receive(effects, from: node, in: self)
         for (token, answer) in effects.answers { world.answered(token, answer, by: node, self) }
         for grant in effects.grants { world.granted(grant, by: node, self) }
         for output in effects.watch { world.watched(output, by: node, self) }

@@ -31,6 +31,8 @@ public struct Statistics: Sendable {
     public var watchEvents = 0
     /// Of one run: the answered calls of TimeToLive.
     public var timesToLive = 0
+    /// Of one run: the calls that came within a second of a member's start, and succeeded.
+    public var earlyCalls = 0
     public var faults = 0
     public var membershipChanges = 0
     public var rests = 0

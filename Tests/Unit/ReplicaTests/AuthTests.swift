@@ -9,7 +9,7 @@ import Testing
 private let second = TimeSpan.seconds(1)
 
 /// A cluster with users: root; alice, who may read and write what begins with "a"; bob, who may read everything and write nothing.
-private final class AuthBench {
+final class AuthBench {
     let cluster: SimulatedMembers
     private(set) var credentials: [UserName: Credential] = [:]
 

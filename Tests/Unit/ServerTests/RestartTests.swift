@@ -43,8 +43,10 @@ import Testing
             #expect(await client.call(.status, metadata: old, timeout: .seconds(30)).status.code == .ok)
             let read = rangeRequest("key", serializable: true)
             #expect(await client.call(.range, read, metadata: old, timeout: .seconds(30)).status.code == .ok)
-            let snapshot = await client.call(.snapshot, timeout: .seconds(30))
+            let snapshot = await client.call(.snapshot, metadata: old, timeout: .seconds(30))
             #expect(snapshot.status.code == .ok && !snapshot.messages.isEmpty)
+            let unasked = await client.call(.snapshot, timeout: .seconds(30))
+            #expect(unasked.messages.isEmpty && unasked.status.message.contains("quarterdeck snapshot save"))
         }
     }
 

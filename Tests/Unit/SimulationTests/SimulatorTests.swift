@@ -32,6 +32,7 @@ import Testing
             // Each run ends with a compaction.
             #expect(result.statistics.unknown == result.statistics.compactedStreams, "\(result.dials)")
             #expect(result.statistics.deaths == 0)
+            #expect(result.statistics.earlyCalls > 0, "\(result.dials)")
         }
     }
 

@@ -22,8 +22,6 @@ struct ClientCall {
     var granted = NIODeadline.distantPast
     /// When the client stops waiting; `.distantFuture`: never.
     var deadline: NIODeadline = .distantFuture
-    /// It may be answered from a state older than the member has shown.
-    var acceptsOldState = false
     /// It has waited in its connection's `AnswerQueue`, and keeps its turn there.
     var wasDeferred = false
     /// Its request, as the memory budget counts it.
@@ -36,6 +34,8 @@ struct ClientCall {
     /// What is to be done with the member's answer.
     enum Work {
         case free
+        /// The member is not ready for it.
+        case held(HeldCall)
         /// The answer says it all.
         case answered
         /// The answer, and these fields behind it.
@@ -68,7 +68,7 @@ struct ClientCall {
         /// The call may stay open for as long as its client likes.
         var isLongLived: Bool {
             switch self {
-            case .answered, .range, .readTxn, .weighedTxn: false
+            case .answered, .range, .readTxn, .weighedTxn, .held: false
             default: true
             }
         }

@@ -144,7 +144,7 @@ extension ClientLoop {
             }
         }
         reads.current = nil
-        (flow, watches, writes, outgoing.held) = (Flow(), Watches(), WriteQueue(), [])
+        (flow, watches, writes, start.held) = (Flow(), Watches(), WriteQueue(), [])
         memory.waiting = []
         if let waiter = memory.waiter.take() { budget.remove(waiter) }
         memory.timer.take()?.cancel()

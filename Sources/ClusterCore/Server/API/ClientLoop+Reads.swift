@@ -80,7 +80,8 @@ extension ClientLoop {
                     fail(place, error)
                 }
             case .lockElection(let call): look(call, place, grant, caller, header, reader)
-            case .free, .answered, .answeredWith, .renewal, .watch, .keepAlive, .healthWatch, .observe, .admission:
+            case .free, .answered, .answeredWith, .renewal, .watch, .keepAlive, .healthWatch, .observe, .admission,
+                .held:
                 preconditionFailure("the member granted a read to \(calls[place].method)")
             }
         }

@@ -10,8 +10,6 @@ extension ClientLoop {
     struct Outgoing {
         var events: [ReplicaEvent] = []
         var returning: [WatchCall] = []
-        /// They wait until the member is back at the state that it has shown.
-        var held: [ReplicaEvent] = []
         var isScheduled = false
         /// For the queue stage: requests among them, and when the first came; nil while nobody observes.
         var requests = 0
@@ -25,11 +23,16 @@ extension ClientLoop {
         /// False once none was known for three election timeouts.
         var hasLeader = false
         var isLearner = false
-        /// See `Replica.mayBeBehindItself`.
-        var mayBeBehindItself = false
         var readAt = NIODeadline.uptimeNanoseconds(0)
         /// Age of the published status beyond which it is read again; a read takes a lock and copies.
         static let maxAge: TimeAmount = .milliseconds(5)
+    }
+
+    /// Until the member is ready.
+    struct Start {
+        var progress = StartProgress(stage: .ready)
+        /// The held calls, oldest first. Some may have ended.
+        var held: [RequestToken] = []
     }
 
     struct Reads {

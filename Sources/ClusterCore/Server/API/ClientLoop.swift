@@ -34,6 +34,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     var calls = CallTable()
     var outgoing = Outgoing()
     var member = MemberView()
+    var start = Start()
     var reads = Reads()
     var watches = Watches()
     var memory: Memory
@@ -60,7 +61,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         self.bounds = bounds
         self.budget = budget
         memory = Memory(budget)
-        member.mayBeBehindItself = port.published?.mayBeBehindItself ?? false
+        if port.published?.isReady == false { start.progress = StartProgress(stage: .starting) }
         connections = Connections(maintenance: Maintenance(bounds))
         self.auth = auth
         self.logger = logger
@@ -150,16 +151,6 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     func askNow(_ place: Int, _ request: Request) {
         let event = ReplicaEvent.request(token(place), request, requiresLeader: calls[place].requiresLeader,
                                          from: calls[place].credential)
-        if member.mayBeBehindItself, showsOldState(request, place) {
-            refreshStatus()
-            guard calls[place].requiresLeader, !member.hasLeader else { return hold(event) }
-            // Not from here: the caller may not expect its call to end.
-            let token = token(place)
-            return eventLoop.execute { [self] in
-                if let place = find(token.slot) { fail(place, .noLeader) }
-                flushTouched()
-            }
-        }
         outgoing.requests += 1
         post(event)
     }
@@ -228,7 +219,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             endWrite(place)
             take(answer, place)
         }
-        if delivery.isMemberBack { memberIsBack() }
+        if let progress = delivery.startProgress { take(progress) }
         (reads.steps, reads.bytes) = (0, 0)
         if !delivery.unreadAnswers.isEmpty { evaluate(delivery.unreadAnswers) }
         for grant in delivery.grants { evaluate(grant) }
@@ -364,7 +355,8 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             close(place)
             return probe.finish(error)
         case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .snapshot,
-            .watch, .keepAlive, .healthWatch, .observe, .authQuery, .login, .admission, .lockElection: break
+            .watch, .keepAlive, .healthWatch, .observe, .authQuery, .login, .admission, .lockElection, .held:
+            break
         }
         let stream = calls[place].stream
         let connection = calls[place].connection
@@ -398,7 +390,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         case .lockElection(let call): closeWatch(of: call, place)
         case .login(let call): call.cancel()
         case .free, .answered, .answeredWith, .range, .readTxn, .weighedTxn, .rangeStream, .hash, .hashKV, .renewal,
-            .healthWatch, .probe, .authQuery, .admission: break
+            .healthWatch, .probe, .authQuery, .admission, .held: break
         }
         calls[place].connection?.table.remove(calls[place].stream)
         close(place)
@@ -407,7 +399,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     /// The client no longer waits for this call.
     func cancel(_ place: Int, _ code: StatusCode) {
         switch calls[place].work {
-        case .watch, .keepAlive, .healthWatch, .observe: break
+        case .watch, .keepAlive, .healthWatch, .observe, .held: break
         case .lockElection(let call): return leave(call, place, code)
         default: post(.cancel(token(place)))
         }

@@ -7,13 +7,18 @@ import QuarterdeckWire
 import Replica
 import Store
 
-// What each method asks of the member. Checks come in etcd's order: learner gate, leader, then the method's own. (§1.3)
+// What each method asks of the member. Checks come in etcd's order: readiness, learner gate, leader, then the
+// method's own. (§1.3)
 extension GRPCConnection {
     func session(_ session: GRPCServerSession, called stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer) {
         guard let method = MethodID(rawValue: head.method) else { preconditionFailure("method \(head.method)") }
         loop.counters.start(method)
         loop.counters.receive(method)
         loop.counters.count(head.clientAPIVersion, of: method)
+        begin(method, on: stream, head, request: request)
+    }
+
+    func begin(_ method: MethodID, on stream: StreamID, _ head: RequestHead, request: UnsafeRawBufferPointer) {
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
         // The budget has counted a request since its grant. A compressed one may turn out larger.
         let granted = session.grantedBytes == 0 ? 0 : session.grantedBytes(of: stream)
@@ -21,7 +26,11 @@ extension GRPCConnection {
             return refuse(stream, method, .service(.requestTooManyRequests))
         }
         do throws(CallFault) {
-            try handle(method, stream, head, request)
+            if loop.mustHold(method, head) {
+                try loop.hold(HeldCall(head, messages: [Secret(request)]), method, on: stream, of: self)
+            } else {
+                try handle(method, stream, head, request)
+            }
             guard let place = table.find(stream) else { return }
             // Other large requests must not wait for the grant of a call that may never end.
             let kept = granted > 0 && !loop.work(place).isLongLived ? granted : 0
@@ -36,9 +45,18 @@ extension GRPCConnection {
         guard let method = MethodID(rawValue: head.method) else { preconditionFailure("method \(head.method)") }
         loop.counters.start(method)
         loop.counters.count(head.clientAPIVersion, of: method)
-        if loop.member.isLearner { return refuse(stream, method, .service(head.learnerRefusal)) }
+        beginStream(method, on: stream, head)
+    }
+
+    func beginStream(_ method: MethodID, on stream: StreamID, _ head: RequestHead) {
+        let isHeld = loop.mustHold(method, head)
+        if !isHeld, loop.member.isLearner { return refuse(stream, method, .service(head.learnerRefusal)) }
         if isOver(head) { return refuse(stream, method, .service(ClientLoop.timeIsUp)) }
         guard admits(.watchers) else { return refuse(stream, method, .service(.requestTooManyRequests)) }
+        if isHeld {
+            do { try loop.hold(HeldCall(head), method, on: stream, of: self) } catch { refuse(stream, method, error) }
+            return
+        }
         let deadline = deadline(head)
         switch method {
         case .watch:
@@ -47,7 +65,6 @@ extension GRPCConnection {
                                   credential: credential, deadline: deadline)
             let id = loop.streamID(place)
             loop.setWork(place, .watch(WatchCall(id: id, stream: stream)))
-            loop.calls[place].acceptsOldState = head.acceptsOldState
             session.setCountedApart(stream, true)
             table.insert(stream, place)
             loop.post(.watch(id, .open(requiresLeader: head.requiresLeader, from: credential)))
@@ -65,6 +82,12 @@ extension GRPCConnection {
     func session(_ session: GRPCServerSession, received message: UnsafeRawBufferPointer, on stream: StreamID) {
         guard let place = table.find(stream) else { return }
         loop.counters.receive(loop.method(place))
+        take(message, at: place)
+    }
+
+    /// A message of a bidirectional stream.
+    func take(_ message: UnsafeRawBufferPointer, at place: Int) {
+        let stream = loop.stream(place)
         // A stream without a backlog continues, so that a full pool costs no lease.
         guard loop.calls[place].heldBytes <= ClientLoop.smallBytes || admits(.requests) else {
             return loop.fail(place, .requestTooManyRequests)
@@ -80,7 +103,10 @@ extension GRPCConnection {
                     loop.logLimit("client streams reset", remote: remoteAddress, ClientLoop.stalledReason)
                     return reset(stream)
                 }
-                loop.post(try WatchRequest.decode(&reader), on: call, place)
+                loop.post(.watch(call.id, .request(try WatchRequest.decode(&reader))))
+            case .held(let call):
+                call.messages.append(Secret(message))
+                loop.charge(place, requestBytes: message.count + HeldCall.bytesPerMessage)
             case .keepAlive(let call):
                 let lease = LeaseID(Int64(bitPattern: try NumberFields.decode(message).first))
                 call.entries.append(KeepAliveCall.Entry(lease: lease))
@@ -96,8 +122,10 @@ extension GRPCConnection {
     private static let fewWaiting = 1_024
 
     func session(_ session: GRPCServerSession, halfClosed stream: StreamID) {
+        guard let place = table.find(stream) else { return }
+        if case .held(let call) = loop.work(place) { call.isHalfClosed = true }
         // A watch goes on. (§5.1)
-        guard let place = table.find(stream), case .keepAlive(let call) = loop.work(place) else { return }
+        guard case .keepAlive(let call) = loop.work(place) else { return }
         call.isHalfClosed = true
         advance(call, on: stream)
     }
@@ -297,7 +325,6 @@ extension GRPCConnection {
         let place = loop.open(self, stream, method, work, requiresLeader: head.requiresLeader, credential: credential,
                               deadline: deadline(head))
         table.insert(stream, place)
-        if head.acceptsOldState { loop.calls[place].acceptsOldState = true }
         loop.ask(place, request)
     }
 

@@ -404,7 +404,7 @@ final class GRPCConnection: ChannelInboundHandler, GRPCServerDelegate {
         session.goAway()
         for place in table.all {
             switch loop.work(place) {
-            case .watch, .keepAlive, .healthWatch, .observe: loop.fail(place, .stopped)
+            case .watch, .keepAlive, .healthWatch, .observe, .held: loop.fail(place, .stopped)
             case .lockElection(let call): loop.stop(call, place)
             default: break
             }

@@ -38,8 +38,7 @@ extension HTTPCall {
     // MARK: Health
 
     /// Alarms, then the leader, then a read, as etcd has it. (§4)
-    func health(_ target: HTTPTarget) {
-        let serializable = target.value("serializable") == "true"
+    func health(_ target: HTTPTarget, serializable: Bool) {
         let excluded = target.values("exclude")
         let status = loop.port.published
         for alarm in status?.alarms ?? [] where !excluded.contains(alarmName(alarm.kind)) {
@@ -57,6 +56,12 @@ extension HTTPCall {
     private func unhealthy(_ reason: String) {
         loop.port.metrics.healthFailures.add(1, ordering: .relaxed)
         respondText(.serviceUnavailable, "{\"health\":\"false\",\"reason\":\(JSONString.quoted(reason, .go))}\n")
+    }
+
+    func reportNotReady(_ endpoint: HTTPEndpoint, cause: ServiceError) {
+        let reason = "this member has not caught up since its start: \(cause.message)"
+        guard endpoint == .readyz else { return unhealthy(cause == .noLeader ? "RAFT NO LEADER" : reason) }
+        respondText(.serviceUnavailable, "[-]caught_up failed: \(reason)\n\n")
     }
 
     func check(_ target: HTTPTarget) {

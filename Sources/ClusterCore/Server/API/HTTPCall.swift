@@ -130,7 +130,13 @@ final class HTTPCall {
             }
         }
         // etcd's gateway would act with the server's own certificate, so it refuses clients that may count on theirs. (§2.5)
-        if let identity, !identity.commonName.bytes.isEmpty, loop.access.servesGateway, target.path.hasPrefix("/v3/"), loop.port.published?.isAuthEnabled ?? false {
+        guard let identity, !identity.commonName.bytes.isEmpty, loop.access.servesGateway,
+            target.path.hasPrefix("/v3/"), let status = loop.port.published
+        else { return nil }
+        guard status.isReady else {
+            return (.serviceUnavailable, "this member has not caught up since its start: try again\n")
+        }
+        if status.isAuthEnabled {
             return (.badRequest, "CommonName of client sending a request against gateway will be ignored and not used as expected\n")
         }
         return nil
@@ -150,17 +156,12 @@ final class HTTPCall {
         if let refusal { return respondText(refusal.status, refusal.text) }
         if loop.surface != .metrics, head.method == .OPTIONS { return respond(.ok, [], []) }
         if target.needsRedirect { return redirect(to: target) }
+        if let endpoint = HTTPEndpoint(target), endpoint.isServed(on: loop.surface) {
+            if endpoint == .metrics { return answerWhenReady(endpoint, target) }
+            return onlyGet { answerWhenReady(endpoint, target) }
+        }
         switch target.path {
-        case "/metrics": return metrics()
-        case "/health": return onlyGet { health(target) }
-        case _ where HealthCheck.find(target.path) != nil: return onlyGet { check(target) }
         case _ where loop.surface == .metrics: break
-        case "/version":
-            return onlyGet {
-                respond(.ok, Array("{\"etcdserver\":\"\(ServerVersion.etcd)\",\"etcdcluster\":\"\(ServerVersion.cluster)\"}".utf8),
-                        [("Content-Type", "application/json")])
-            }
-        case "/debug/vars": return onlyGet { variables() }
         case _ where !loop.access.servesGateway: break
         case "/v3": return redirect(to: target)
         case _ where GatewayRoute.find(target.path) != nil: return respondText(.methodNotAllowed, "Method Not Allowed\n")
@@ -169,6 +170,31 @@ final class HTTPCall {
         }
         observed?.notFound(path: target.path, userAgent: head.headers.first(name: "User-Agent") ?? "")
         respondText(.notFound, "404 page not found\n")
+    }
+
+    /// A member that knows a leader is usually ready one read round later, so the request waits for that round.
+    private func answerWhenReady(_ endpoint: HTTPEndpoint, _ target: HTTPTarget) {
+        guard endpoint.needsReadyMember(on: loop.surface), let status = loop.port.published, !status.isReady else {
+            return answer(endpoint, target)
+        }
+        guard status.raft.leader != .none else { return reportNotReady(endpoint, cause: .noLeader) }
+        loop.probe(linearizable: true) { [self] error in
+            guard !isOver else { return }
+            if let error { reportNotReady(endpoint, cause: error) } else { answer(endpoint, target) }
+        }
+    }
+
+    private func answer(_ endpoint: HTTPEndpoint, _ target: HTTPTarget) {
+        switch endpoint {
+        case .metrics: metrics()
+        case .health: health(target, serializable: false)
+        case .localHealth: health(target, serializable: true)
+        case .livez, .readyz: check(target)
+        case .variables: variables()
+        case .version:
+            let text = "{\"etcdserver\":\"\(ServerVersion.etcd)\",\"etcdcluster\":\"\(ServerVersion.cluster)\"}"
+            respond(.ok, Array(text.utf8), [("Content-Type", "application/json")])
+        }
     }
 
     private func onlyGet(_ body: () -> Void) {

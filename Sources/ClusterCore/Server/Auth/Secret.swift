@@ -37,6 +37,10 @@ final class Secret: @unchecked Sendable, CustomStringConvertible, CustomReflecta
 
     func withCString<R>(_ body: (UnsafePointer<CChar>) -> R) -> R { body(UnsafePointer(bytes.baseAddress!.assumingMemoryBound(to: CChar.self))) }
 
+    func withUnsafeBytes(_ body: (UnsafeRawBufferPointer) -> Void) {
+        withExtendedLifetime(self) { body(UnsafeRawBufferPointer(rebasing: bytes[..<count])) }
+    }
+
     var description: String { "(secret)" }
     var customMirror: Mirror { Mirror(self, children: [:]) }
 }

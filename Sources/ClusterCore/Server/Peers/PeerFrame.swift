@@ -37,17 +37,26 @@ struct PeerFrame {
     /// Beyond this a length is damage or an attack: an append message carries about 1 MiB, or one entry of any legal size.
     static let maxPayload = 64 << 20
 
-    /// The first frame of every connection. It has no messages, and names the sender's release (`PeerRelease`).
+    /// The first frame of every connection. It has no messages. It names the sender's release (`PeerRelease`), and
+    /// then the version of its accounts (`AccountSurvey`).
     ///
     /// The receiver closes a connection that brings no frame, so link faults do not hold this one back. In a real
     /// network the first bytes arrive as well once a connection is made.
-    static func greeting(from sender: NodeIdentity, to receiver: MemberID) -> [UInt8] {
+    static func greeting(from sender: NodeIdentity, to receiver: MemberID, rightsVersion: UInt64? = nil) -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
         PeerFrame(kind: .messages, cluster: sender.cluster, from: sender.member, to: receiver).write(into: &writer) {
             $0.writeVarint(0)
             PeerRelease.write(into: &$0)
+            if let rightsVersion { $0.writeVarint(rightsVersion) }
         }
         return writer.bytes
+    }
+
+    /// nil if the greeting does not have the field, as those of 1.0.0.
+    static func rightsVersion(inGreeting payload: UnsafeRawBufferPointer) -> UInt64? {
+        var reader = ByteReader(payload)
+        guard (try? reader.readVarint()) == 0, (try? reader.readCountedSlice()) != nil else { return nil }
+        return try? reader.readVarint()
     }
 
     var kind: Kind

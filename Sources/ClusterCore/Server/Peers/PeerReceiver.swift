@@ -63,7 +63,10 @@ final class PeerReceiver: ChannelInboundHandler {
                     peer = frame.from
                     counters = transport.metrics.peer(frame.from)
                     transport.opened(context.channel, from: frame.from)
-                    if let release: String = PeerRelease.read(frame, payload) { note(release, of: frame.from) }
+                    if let release: String = PeerRelease.read(frame, payload) {
+                        note(release, of: frame.from)
+                        exchangeRights(in: payload, with: frame.from, on: context.channel)
+                    }
                 }
                 let delivers = !transport.links.isCut(from: frame.from, to: frame.to)
                 switch frame.kind {
@@ -95,6 +98,15 @@ final class PeerReceiver: ChannelInboundHandler {
         if held > 0 || isHolding { transport.holds(held, on: context.channel) }
         isHolding = held > 0
         if !events.isEmpty { transport.received(events) }
+    }
+
+    /// The reply uses the peer's own connection, because this member does not dial one that was removed, and may not
+    /// reach one behind a firewall. A greeting without a version gets no reply: it may be that of a snapshot.
+    private func exchangeRights(in greeting: UnsafeRawBufferPointer, with peer: MemberID, on channel: any Channel) {
+        guard let version: UInt64 = PeerFrame.rightsVersion(inGreeting: greeting) else { return }
+        transport.recordRights(version, peer)
+        let reply = PeerFrame.greeting(from: transport.identity, to: peer, rightsVersion: transport.ownRights())
+        channel.writeAndFlush(channel.allocator.buffer(bytes: reply), promise: nil)
     }
 
     /// An upgrade is ordinary, so another release is not a warning.

@@ -60,6 +60,10 @@ final class PeerTransport: @unchecked Sendable {
     var slowMotion: SlowMotion?
     /// For those who ask over HTTP.
     var memberList: () -> [Member] = { [] }
+    /// This member's version of the accounts, for its greetings.
+    var ownRights: () -> UInt64? = { nil }
+    /// Receives a peer's version of the accounts, or nil if the peer cannot be reached. See `AccountSurvey`.
+    var recordRights: (UInt64?, MemberID) -> Void = { _, _ in }
     /// How long the connection to a peer that has left stays: it has to be told that it was removed.
     static let farewell = TimeAmount.seconds(5)
     private var peers: [PeerLink] = []
@@ -424,7 +428,7 @@ private final class PeerLink {
             connectedAt = .now()
             wasSeen = true
             transport.found(address.id)
-            write(PeerFrame.greeting(from: transport.identity, to: address.id))
+            write(PeerFrame.greeting(from: transport.identity, to: address.id, rightsVersion: transport.ownRights()))
             if !waiting.bytes.isEmpty { writeWaiting() }
             sendProbe()
         case .failure(let error):
@@ -437,6 +441,7 @@ private final class PeerLink {
             guard case .wait(let allRefused) = step else { return connect() }
             if !waiting.bytes.isEmpty { counters.sendFailures.add(1, ordering: .relaxed) }
             waiting.bytes.removeAll()
+            if incoming == 0 { transport.recordRights(nil, address.id) }
             if wasSeen && incoming == 0 && allRefused { transport.gone(address.id) }
             retryLater()
         }
@@ -700,7 +705,7 @@ private final class PeerLink {
     }
 }
 
-/// Watches an outgoing connection. A peer sends on it only what it has to say to one that is no member any more.
+/// Watches an outgoing connection. It brings only the reply to the greeting, and messages to a removed member.
 private final class PeerSender: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -720,6 +725,9 @@ private final class PeerSender: ChannelInboundHandler {
             while try reader.next({ frame, payload throws(PeerFrameFault) in
                 guard frame.cluster == transport.identity.cluster else { throw .wrongCluster(frame.cluster) }
                 guard frame.to == transport.identity.member, frame.from == peer else { throw .wrongReceiver(frame.to) }
+                if frame.kind == .messages, let version = PeerFrame.rightsVersion(inGreeting: payload) {
+                    transport.recordRights(version, peer)
+                }
                 if frame.kind == .messages, !transport.links.isCut(from: frame.from, to: frame.to) { try PeerTransport.decode(payload, frame, into: &events) }
             }) {}
         } catch {

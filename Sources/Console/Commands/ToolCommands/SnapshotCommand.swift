@@ -45,10 +45,12 @@ extension SnapshotCommand {
         func run() throws {
             let cluster: ReachedCluster = try target.reach()
             let options: ConnectionOptions = cluster.options
-            let configuration: ClientConfiguration
+            var configuration: ClientConfiguration
             let client: EtcdClient
             do {
                 configuration = try options.configuration()
+                // The repair of a lost quorum begins with the survivor's snapshot.
+                configuration.acceptsOldState = true
                 client = try EtcdClient(configuration: configuration)
             } catch { throw CommandFailure(description: "\(error)") }
             // One endpoint may be a load balancer in front of two clusters.

@@ -55,7 +55,12 @@ package enum Tunnels {
         entry.lock.lock()
         defer { entry.lock.unlock() }
         guard !entry.hasAsked else { return entry.cluster ?? cluster }
-        guard let client = try? EtcdClient(configuration: configuration(cluster)), let urls = client.advertisedURLs(within: .seconds(2)) else { return cluster }
+        var settings = configuration(cluster)
+        // The only member that runs may have restarted without a quorum.
+        settings.acceptsOldState = true
+        guard let client = try? EtcdClient(configuration: settings),
+            let urls = client.advertisedURLs(within: .seconds(2))
+        else { return cluster }
         let found = unshared(EtcdSettings.endpoints(urls))
         if !found.isEmpty { cluster.endpoints = found }
         (entry.cluster, entry.hasAsked) = (cluster, true)

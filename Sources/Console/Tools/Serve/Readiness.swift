@@ -1,10 +1,11 @@
 import Logging
 import Synchronization
 
-/// Announces that a node can serve: its client ports are open, and it knows a leader. Any thread may call it.
+/// Announces that a node can serve: its client ports are open, and its member is ready. Any thread may call it.
 final class Readiness: Sendable {
     private struct State {
         var isListening = false
+        var isReady = false
         var hasLeader = false
         var isAnnounced = false
     }
@@ -19,13 +20,14 @@ final class Readiness: Sendable {
     }
 
     func noteListening() { update { $0.isListening = true } }
+    func noteReady() { update { $0.isReady = true } }
     func noteLeader(isKnown: Bool) { update { $0.hasLeader = isKnown } }
     func noteStopping() { file?.close() }
 
     private func update(_ change: (inout State) -> Void) {
         let isFirstTime = state.withLock { state in
             change(&state)
-            guard state.isListening, state.hasLeader, !state.isAnnounced else { return false }
+            guard state.isListening, state.isReady, !state.isAnnounced else { return false }
             state.isAnnounced = true
             return true
         }

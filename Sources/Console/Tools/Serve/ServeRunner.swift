@@ -49,7 +49,6 @@ enum ServeRunner {
             console == nil ? ClientMonitor(isPlayground: false, logWrite: options.logsWrites ? logWrite : nil) : nil
         // A console that does not say how things stand is not there any more, and its end is ours.
         if let console, wait(for: console.hasOrdered, or: signals) { return 130 }
-        // A member is ready when it knows a leader, as in etcd.
         let isReady = NIOLockedValueBox(false)
         let started = Completion.after {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
@@ -64,11 +63,11 @@ enum ServeRunner {
             environment.observe = { note, _ in
                 guard case .raft(.leaderChanged(let leader, _)) = note else { return }
                 readiness?.noteLeader(isKnown: leader != .none)
-                guard leader != .none else { return }
-                if isReady.withLockedValue({ ready in
-                    defer { ready = true }
-                    return !ready
-                }) { manager?.tell("READY=1") }
+            }
+            environment.onReady = {
+                isReady.withLockedValue { $0 = true }
+                readiness?.noteReady()
+                manager?.tell("READY=1")
             }
             do throws(NodeError) {
                 var configuration = configuration

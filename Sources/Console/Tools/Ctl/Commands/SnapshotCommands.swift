@@ -14,7 +14,7 @@ enum SnapshotCommands {
         use: "save <filename>", short: "Stores an etcd node backend snapshot to a given file", handlesSignals: true,
         run: { invocation in
             guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "snapshot save expects one argument") }
-            let path = invocation.text(0), session = try await invocation.connect()
+            let path = invocation.text(0), session = try await invocation.connect(acceptsOldState: true)
             let isNamed: Bool = session.settings.isSet("context") && !invocation.flags.isSet("endpoints")
             guard session.endpoints.count == 1 || isNamed else {
                 throw Failure(.interrupted, "snapshot must be requested to one selected node, not multiple [\(session.endpoints.joined(separator: " "))]")
