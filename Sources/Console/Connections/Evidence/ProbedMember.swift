@@ -31,7 +31,11 @@ struct ProbedMember: Sendable {
     /// Why it has no status.
     var absence: String {
         guard let probed = endpointStatus else { return "\(name) does not answer here" }
-        return "\(name) shows its state only \(probed.response.refusal?.cause == .rights ? "to root" : "after a login")"
+        return switch probed.response.refusal?.cause {
+        case .notReady: "\(name) has not caught up since its start"
+        case .rights: "\(name) shows its state only to root"
+        default: "\(name) shows its state only after a login"
+        }
     }
 
     /// Why it has no page.

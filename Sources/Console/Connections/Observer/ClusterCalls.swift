@@ -158,7 +158,7 @@ struct ClusterCalls: Sendable {
         if members.refusal?.cause == .noLeader {
             refusal.hasLeader = false
             members = await list(requiresLeader: false)
-        } else if members.refusal?.isAboutUser != false {
+        } else if members.refusal?.isAboutUser != false || members.refusal?.cause == .notReady {
             refusal.hasLeader = true
         }
         // Any web server refuses these calls.

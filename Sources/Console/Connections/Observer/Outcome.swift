@@ -49,6 +49,8 @@ package struct Refusal: Hashable, Sendable {
         /// The user lacks a permission or the root role.
         case rights
         case noLeader
+        /// The member has not caught up since its start, so no login would help.
+        case notReady
         case compacted
         case other
     }
@@ -76,6 +78,7 @@ package struct Refusal: Hashable, Sendable {
             case ServiceError.userNotFound.message: .rights
             case ServiceError.authFailed.message: .password
             case ServiceError.noLeader.message: .noLeader
+            case ServiceError.cannotCheckLogin.message: .notReady
             case ServiceError.compacted.message: .compacted
             default: [.permissionDenied, .unauthenticated].contains(error.code) ? .rights : .other
             }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 extension ClusterState {
@@ -417,7 +418,8 @@ private struct Inspection {
     }
 
     private var rights: Problem? {
-        guard login == nil, let refusal = cluster.members.lazy.compactMap(\.refusal).first else { return nil }
+        let refusals = cluster.members.compactMap(\.refusal).filter { $0 != ServiceError.cannotCheckLogin.message }
+        guard login == nil, let refusal = refusals.first else { return nil }
         if cluster.isBehindProxy {
             let cause = "The endpoint is a gRPC proxy, which hides the members."
             return Problem(.behindProxy, .note, cause: cause, remedy: "Give the members' endpoints to check them.")

@@ -46,6 +46,8 @@ struct ModelCluster {
     var acceptsPassword = true
     var hasToken = false
     var rejectsTokens: Set<Int> = []
+    /// These have restarted, and have not applied the newest accounts.
+    var lacksAccounts: Set<Int> = []
 
     init(_ trouble: TroubleCase) {
         self.trouble = trouble
@@ -243,7 +245,8 @@ struct ModelCluster {
     }
 
     private func statusResponse(_ member: Int) -> Outcome<MemberStatus> {
-        guard isStrict, var refusal = refusal(by: member) else { return .success(status(of: member)) }
+        let cause = lacksAccounts.contains(member) ? Refusal(.cannotCheckLogin) : isStrict ? refusal(by: member) : nil
+        guard var refusal = cause else { return .success(status(of: member)) }
         refusal.hasLeader = model.leader(of: member) != nil
         return .refused(refusal)
     }

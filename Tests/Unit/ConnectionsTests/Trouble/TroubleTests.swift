@@ -173,6 +173,14 @@ import Testing
         #expect(bench.inspect().sentence == "m3 is 7,000 entries behind.")
     }
 
+    @Test func aMemberThatCannotCheckALoginYetIsNotBlamedOnTheUser() {
+        let trouble = TroubleCase(login: "root", faults: [Fault(kind: "lag", member: 2)])
+        let health = ObserverBench(trouble) { $0.lacksAccounts = [2] }.inspect()
+        #expect(health.problems.map(\.kind) == [.check(.reads, [3])], "\(health.sentence)")
+        #expect(health.gaps.contains { $0.reason == "m2 has not caught up since its start" })
+        #expect(!health.gaps.contains { $0.reason.contains("login") })
+    }
+
     @Test func aCheckWhoseTimeIsOverSaysWhatWasLeftOpen() {
         let bench = ObserverBench(TroubleCase(faults: [Fault(kind: "links", level: "packets", cuts: [[1, 2]])]))
         let health = bench.inspect(.verdict(withinMilliseconds: 0))
