@@ -61,13 +61,14 @@ final class FaultTestBed: Sendable {
     func status(_ id: MemberID) -> ReplicaStatus? { cluster.node(id)?.status }
     func revision(_ id: MemberID) -> Int64 { status(id)?.revision.rawValue ?? 0 }
 
-    /// The one that all of `among` follow; waits for it.
+    /// The one that all of `among` follow. It also waits until they are ready: a fault before that would hold calls.
     func leader(among: [MemberID]? = nil) async throws -> MemberID {
         let among = among ?? ids
         var found = MemberID.none
         try await wait("a leader that \(among) follow") {
             let views = among.map { self.status($0)?.raft }
             guard let leader = views[0]?.leader, leader != .none, among.contains(leader) else { return false }
+            guard among.allSatisfy({ self.status($0)?.isReady == true }) else { return false }
             found = leader
             let term = self.status(leader)!.raft.hardState.term
             return self.status(leader)!.raft.role == .leader && views.allSatisfy { $0?.leader == leader && $0?.hardState.term == term }
