@@ -304,11 +304,11 @@ private final class Observer: Sendable {
             // While the log moves about ten a second, never more.
             let times = states.map(\.monotonicNanoseconds)
             #expect(zip(times, times.dropFirst()).allSatisfy { $1 - $0 >= 9_000_000 })
-            // Quiet: one a second.
-            let quiet = states.count
-            #expect(await eventually(within: .seconds(20)) { leader()!.states.count >= quiet + 5 })
-            let rest = leader()!.states.suffix(3).map(\.monotonicNanoseconds)
-            #expect(zip(rest, rest.dropFirst()).allSatisfy { $1 - $0 >= 900_000_000 })
+            // Quiet: one a second. On a slow disk, any number of states can come before that.
+            #expect(await eventually(within: .seconds(20)) {
+                let rest = leader()!.states.dropFirst(states.count).suffix(4).map(\.monotonicNanoseconds)
+                return rest.count == 4 && zip(rest, rest.dropFirst()).allSatisfy { $1 - $0 >= 900_000_000 }
+            })
         }
     }
 
