@@ -1,7 +1,7 @@
 import Base
 import Replica
 
-/// What a starting member has learned from its peers about the cluster's accounts.
+/// The peers' reports to a starting member about the cluster's accounts.
 ///
 /// A member cannot know from its own files whether authentication was switched on in its absence. Each peer names its
 /// `rightsVersion` when it connects. A member that reaches no peer goes by its own accounts, as one that is cut off.
@@ -39,7 +39,7 @@ struct AccountSurvey {
 
     private func canCheckLogins(_ replica: Replica) -> Bool {
         guard !replica.hasUnappliedAccountChange else { return false }
-        // Without a report, a member that joins does not have accounts, and one that hears a leader is not cut off.
+        // Without a report, a member that joins does not have accounts, and one that knows a leader is not cut off.
         guard let newestVersion else { return !replica.isJoining && replica.leader == .none }
         return newestVersion <= replica.rightsVersion || !ReplicaStatus.isAuthEnabled(inRightsVersion: newestVersion)
     }

@@ -26,7 +26,7 @@ extension MethodID {
         // These show the member's progress, and the members that it knows of.
         case .status, .observeMember, .memberList: .empty
         case .range, .rangeStream, .txn, .watch, .leaseLeases, .hash, .hashKV, .defragment: .behind
-        // A member that hears a leader will have a better one soon.
+        // A member that knows a leader will soon have a newer state.
         case .snapshot: .leaderless
         // These need a quorum, and a member that has one becomes ready.
         case .put, .deleteRange, .compact, .leaseGrant, .leaseRevoke, .leaseKeepAlive, .leaseTimeToLive, .memberAdd,
@@ -41,7 +41,7 @@ extension MethodID {
     }
 }
 
-/// What the client loops know of a member that is starting. They get it before any response of the same turn.
+/// The progress of a member that is starting. The client loops get it before any response of the same turn.
 struct StartProgress: Equatable, Sendable {
     var stage: StartStage
     var isLeaderless = false

@@ -45,7 +45,7 @@ extension ClientLoop {
     /// nil: the call continues to wait.
     private func refusal(ofHeld method: MethodID, _ head: RequestHead) -> ServiceError? {
         if head.requiresLeader, start.progress.isLeaderless { return .noLeader }
-        // A console would take silence for a member that hangs.
+        // A console would mistake silence for a member that hangs.
         if head.acceptsOldState, method.firstStage == .empty, start.progress.stage == .withoutAccounts {
             return head.requiresLeader && port.published?.raft.leader == MemberID.none ? .noLeader : .cannotCheckLogin
         }
