@@ -33,7 +33,7 @@ extension Replica {
     package var isJoining: Bool { !contacts.isEmpty }
 
     /// The log has changes of the accounts that the member may have enforced before its restart, but has not applied
-    /// again. The commit index is not durable, so only a leader can tell whether they count.
+    /// again. The commit index is not durable, so only a leader knows whether they count.
     package var hasUnappliedAccountChange: Bool { applied.index < readiness.lastAccountChange }
 
     /// Call it once, with the log that the member starts with.

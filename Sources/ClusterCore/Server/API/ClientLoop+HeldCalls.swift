@@ -6,7 +6,7 @@ import Replica
 
 /// A call that has come before its member is ready. Nothing of it has been decoded or judged.
 final class HeldCall {
-    /// The memory of a message besides its bytes.
+    /// The memory of a message in addition to its bytes.
     static let bytesPerMessage = 96
 
     let head: RequestHead
