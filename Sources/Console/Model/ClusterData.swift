@@ -1,23 +1,5 @@
 import Base
 
-/// Wall-clock time in milliseconds since the Unix epoch (UTC). The UI never reads a clock: the runtime passes it in.
-public struct Moment: Hashable, Comparable, Codable, Sendable {
-    public var milliseconds: Int64
-
-    public init(milliseconds: Int64) { self.milliseconds = milliseconds }
-
-    public static func < (a: Moment, b: Moment) -> Bool { a.milliseconds < b.milliseconds }
-    public static func - (a: Moment, b: Moment) -> Int64 { a.milliseconds - b.milliseconds }
-    public func advanced(byMilliseconds n: Int64) -> Moment { Moment(milliseconds: milliseconds + n) }
-}
-
-extension Moment {
-    /// Since 1970.
-    package var second: Int64 { milliseconds / 1_000 }
-    package var microseconds: Int64 { milliseconds * 1_000 }
-    package init(microseconds: Int64) { self.init(milliseconds: microseconds / 1_000) }
-}
-
 @available(*, deprecated, renamed: "Key") public typealias KeyBytes = Key
 
 /// The writes that this console allows.

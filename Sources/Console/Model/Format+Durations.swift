@@ -54,3 +54,10 @@ extension Format {
     /// `+1,040 ms` after something.
     package static func relative(_ microseconds: Int64) -> String { (microseconds < 0 ? "" : "+") + inMilliseconds(microseconds) }
 }
+
+extension Format {
+    package static func span(_ length: TimeSpan) -> String { span(milliseconds: length.milliseconds) }
+    package static func period(_ length: TimeSpan) -> String { period(milliseconds: length.milliseconds) }
+    package static func age(_ length: TimeSpan) -> String { age(milliseconds: length.milliseconds) }
+    package static func exact(_ length: TimeSpan) -> String { exact(length.microseconds) }
+}

@@ -22,7 +22,7 @@ import Testing
     @Test(arguments: [false, true]) func aStepOfAMembersClockIsNotARestart(isInGap: Bool) {
         let night = Night.with { night in
             if isInGap { night.nextFile(after: 4) }
-            night.cluster.members[0].startedAt?.milliseconds += 3_000
+            night.cluster.members[0].startedAt = night.cluster.members[0].startedAt?.later(by: .seconds(3))
         }
         #expect(night.history.rows.isEmpty)
         #expect(!night.report(at: 720).markdown.contains("started again"))

@@ -152,7 +152,7 @@ package struct NodeLogReader: Sendable {
     }
 
     /// ISO 8601 with a time zone: 2026-11-26T19:12:01.123Z, …+0200, …+02:00.
-    package static func moment(_ text: String) -> Moment? { microseconds(text).map { Moment(microseconds: $0) } }
+    package static func moment(_ text: String) -> Moment? { microseconds(text).map { Moment(microseconds: $0).wholeMilliseconds } }
 
     private static func microseconds(_ text: String) -> Int64? {
         // zap's own default is the seconds since 1970.

@@ -43,7 +43,7 @@ package final class BackupService: Sendable {
         try await BlockingWork.run { [target] _ in try target.prepare() }
         target.cluster = try await link.client.location()
         var start = try await Resumption.find(link, target, coding, repairs: repairs, log: log)
-        while target.isForeign(start.timeline) { start.timeline.start.milliseconds += 1_000 }
+        while target.isForeign(start.timeline) { start.timeline.start = start.timeline.start.later(by: .seconds(1)) }
         return start
     }
 
