@@ -212,8 +212,8 @@ let console = [
     module(
         "Console/Screens/KeyScreens",
         [
-            "Auth", "Base", "Kubernetes", "Ledger", "Model", "ScreenKit", "Values", "Widgets", "YAML", "Algorithms",
-            "DequeModule",
+            "Auth", "Base", "Kubernetes", "Ledger", "Model", "Monitoring", "ScreenKit", "Values", "Widgets", "YAML",
+            "Algorithms", "DequeModule",
         ]),
     module(
         "Console/Screens/ClusterScreens",
@@ -252,8 +252,8 @@ let console = [
     module(
         "Console/Tools/ProgramTest",
         [
-            "Base", "Client", "Connections", "GRPC", "Ledger", "Model", "Platform", "Playground", "Processes", "Server",
-            "System", "Wire",
+            "Base", "Client", "Connections", "GRPC", "Ledger", "Model", "Monitoring", "Platform", "Playground",
+            "Processes", "Server", "System", "Wire",
         ]),
     module(
         "Console/Screens/UI",

@@ -22,7 +22,7 @@ public enum FaultText {
             return "\(place) \(text(wire))"
         case .disk(let node, let disk): return "\(name(node)) disk: \(text(disk))"
         case .clock(let node, let clock): return "\(name(node)) clock: \(text(clock))"
-        case .client(let fault): return ClientText.text(of: fault, name)
+        case .client(let fault): return text(fault, name)
         case .data(let fault): return text(fault)
         }
     }
@@ -83,10 +83,10 @@ public enum FaultText {
     package static func text(_ fault: DataFault) -> String {
         switch fault {
         case .compaction: "history compacted"
-        case .leaseExpiry(let word): "leases of \(ClientText.programs(namedBy: word)) expired"
+        case .leaseExpiry(let word): "leases of \(programs(namedBy: word)) expired"
         case .tokenExpiry: "tokens expired"
         case .fullQuota: "quota full (NOSPACE)"
-        case .stolenLock(let name): "lock \(ClientText.safe(name)) held by a rival"
+        case .stolenLock(let name): "lock \(Format.text(name.utf8)) held by a rival"
         case .snapshot: "snapshot saved"
         case .restore: "snapshot restored"
         case .reset: "data reset"

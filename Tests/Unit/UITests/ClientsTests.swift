@@ -5,6 +5,7 @@ import QuarterdeckTestLedger
 import Testing
 
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets

@@ -4,6 +4,7 @@ import QuarterdeckTestLedger
 import Testing
 
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 
 /// Two replicas of one program compete for a lock. The first one leads for a minute.
 @Suite struct TakeoverTests {

@@ -2,6 +2,7 @@ import Base
 import QuarterdeckCommandKit
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The output of `quarterdeck clients`. Keys are in the notation of the console, and lease IDs in hexadecimal.
 struct ClientListing: Encodable {

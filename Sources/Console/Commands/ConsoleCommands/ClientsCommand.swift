@@ -4,6 +4,7 @@ import QuarterdeckCommandKit
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSession
 import QuarterdeckSystem

@@ -43,6 +43,11 @@ extension ProgramReport {
 public struct ProgramSource: Hashable, Sendable {
     public var life: String
     public var number: Int
+
+    package init(life: String, number: Int) {
+        self.life = life
+        self.number = number
+    }
 }
 
 /// The answers are `.clients`.

@@ -3,6 +3,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSystem
 
@@ -188,7 +189,7 @@ package actor DataFaults {
 
     private static func noLease(of word: String) -> String {
         guard word != ClientFault.everyProgram else { return "there is no lease now" }
-        return "\(ClientText.programs(namedBy: word)) has no lease in its latest run: expire leases ends all of them"
+        return "\(FaultText.programs(namedBy: word)) has no lease in its latest run: expire leases ends all of them"
     }
 
     /// The rival comes first, and the holder loses its lease last, so that no other candidate gets the lock.

@@ -1,6 +1,7 @@
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
@@ -77,7 +78,7 @@ package actor FaultBoard: FaultControl {
             let count = await host.clients?.reset(coveredBy: client) ?? 0
             guard count > 0 else {
                 let none = client.name == ClientFault.everyProgram ? "no program has a" : nil
-                let subject = none ?? "\(ClientText.programs(namedBy: client.name)) has no"
+                let subject = none ?? "\(FaultText.programs(namedBy: client.name)) has no"
                 throw NodeHostError("\(subject) connection now\(remark(on: fault))")
             }
             let connections = Format.plural(Int64(count), "connection")
@@ -356,7 +357,7 @@ package actor FaultBoard: FaultControl {
         if fault.effect == .loseAnswer, clientFaults.contains(fault) {
             forget { $0.fault == .client(fault) }
             let isAny = fault.name == ClientFault.everyProgram
-            let program = isAny ? "a program" : ClientText.programs(namedBy: fault.name)
+            let program = isAny ? "a program" : FaultText.programs(namedBy: fault.name)
             report(.event(.faultOff("the answer to a write of \(program) was lost")))
         }
         try? await applyPlan()

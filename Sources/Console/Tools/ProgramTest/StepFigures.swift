@@ -1,5 +1,6 @@
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The calls of one process to one family of keys, or the runs of `--drive`, before, during and after a fault.
 package struct StepFigures: Codable, Sendable {

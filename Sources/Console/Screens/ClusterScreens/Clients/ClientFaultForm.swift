@@ -1,5 +1,6 @@
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 
 /// The faults of a program that need a figure or a node.

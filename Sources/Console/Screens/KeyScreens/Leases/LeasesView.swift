@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// The revisions whose authors were asked for. An event can arrive before the ledger has the answer to its write, so a

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The things that a program keeps doing while nothing is wrong. After a fault it must do them again. Each belongs to
 /// one process, and another process may take it over.

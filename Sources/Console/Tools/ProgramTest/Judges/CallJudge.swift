@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Compares the calls since a fault with those before it, for each worker and each family of keys.
 ///

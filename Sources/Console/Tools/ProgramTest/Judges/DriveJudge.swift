@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Compares the runs of `--drive` since a fault with those before it. They are back when enough of them in a row have
 /// succeeded in their usual time.

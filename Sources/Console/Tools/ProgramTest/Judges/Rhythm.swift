@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The times at which something has happened again and again, and still does.
 struct Rhythm {

@@ -1,6 +1,7 @@
 import Base
 import DequeModule
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckValues
 
 /// Decides which lines are listed. The work is done in slices, newest first, so that no key press waits for a filter.

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// A sign that a program does not work as its author meant. A program that has ended has none.
 package struct ClientTrouble: Hashable, Sendable {

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// Joins the reports of all ledgers of a cluster. A program that talks to three members gets one row.
 package struct ClientBook: Sendable {

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// One program, with the sum of its counts in all ledgers.
 package struct ClientProgram: Sendable {

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// Facts about programs as text, for the Clients view and for `quarterdeck clients`.
 package enum ClientText {
@@ -170,23 +171,6 @@ package enum ClientText {
             Section(title: "Locks and elections", lines: locks),
             Section(title: "Writes by prefix" + span + (sample.isEstimate ? ", estimated" : ""), lines: writes),
         ]
-    }
-
-    package static func text(of fault: ClientFault, _ name: (MemberID) -> String) -> String {
-        let program = fault.isRule ? programs(namedBy: fault.name) : safe(fault.name)
-        return switch fault.effect {
-        case .cut(let member): "\(program) cut off from \(member.map(name) ?? "all nodes")"
-        case .delay(let milliseconds): "\(program) delayed by \(Format.period(milliseconds: Int64(milliseconds)))"
-        case .reset: "\(program) disconnected"
-        case .loseAnswer: "\(program) loses the answer to its next write"
-        case .pause: "\(program) paused"
-        }
-    }
-
-    /// The word of a rule, as the subject of a sentence.
-    package static func programs(namedBy word: String) -> String {
-        if word == ClientFault.everyProgram { return "every program" }
-        return Int(word) == nil ? safe(word) : "process \(word)"
     }
 
     /// The warning for a rule that covers none of the programs that have called. Its word may be a typing error.

@@ -1,3 +1,5 @@
+import QuarterdeckModel
+
 /// The calls of a program in a span of time, as the nodes saw them. Clients, Elections and `quarterdeck test` compare
 /// such figures from before a fault with those during and after it.
 package struct CallFigures: Hashable, Codable, Sendable {

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// A program's key in a lock or an election.
 package struct LockClaim: Sendable {

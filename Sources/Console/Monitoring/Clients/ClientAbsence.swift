@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// A time in which no call of a program reached a node, although it had lost its connection or a call was due.
 package struct ClientAbsence: Hashable, Sendable {

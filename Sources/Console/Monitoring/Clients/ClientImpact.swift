@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// The effect of a failover on one program. Nodes see only the calls that reach them. A call that fails or waits inside
 /// the program shows as an absence or as a lower rate, and only answered calls show that the program works.

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckLedger
+import QuarterdeckModel
 
 /// The times at which a program calls, collected from its reports. Nodes cannot see a call that fails or waits inside
 /// the program, so a break in this rhythm is the only sign of it. Times are microseconds.
