@@ -96,3 +96,7 @@ enum ClientScript {
         session.tell(.clients(.outside(outside)))
     }
 }
+
+extension ScriptedCluster {
+    var moment: Moment { Moment(microseconds: now) }
+}

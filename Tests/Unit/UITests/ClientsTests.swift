@@ -17,7 +17,7 @@ import Testing
         cluster.now += seconds * 1_000_000
         var book = ClientBook()
         book.hear(.reports([cluster.report()]))
-        return book.troubles(at: cluster.now).map(\.kind)
+        return book.troubles(at: cluster.moment).map(\.kind)
     }
 
     @Test func aWatchIsLostUntilItIsOpenedAgain() {
@@ -120,7 +120,7 @@ import Testing
         }
         #expect(
             book.programs.map { [$0.report.callCount, $0.report.watchCount, $0.report.calls.count] } == [[8, 1, 9]])
-        #expect(book.troubles(at: cluster.now + 9_000_000).isEmpty)
+        #expect(book.troubles(at: cluster.moment.later(by: .seconds(9))).isEmpty)
         book.hear(.lost(life: "a"))
         #expect(book.programs.map { [$0.report.callCount, $0.report.connections] } == [[8, 1]] && book.lostCount == 1)
     }

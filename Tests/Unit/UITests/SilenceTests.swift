@@ -30,7 +30,7 @@ private struct Trial {
     var book = ClientBook()
     var log: [(at: Int64, isAnswered: Bool)] = []
     var fault: Int64 = 0
-    var now: Int64 = 0
+    var now = Moment.epoch
 
     init(seed: UInt64) {
         var dice = SeededGenerator(seed: seed)
@@ -67,7 +67,7 @@ private struct Trial {
             program.put("/orders/1")
             if keepsConnections { connections[node] = program } else { program.close() }
         }
-        now = nodes.now
+        now = nodes.moment
     }
 
     /// nil: the call fails inside the program.
@@ -82,14 +82,17 @@ private struct Trial {
     }
 
     var impact: ClientImpact {
-        ClientImpact(book.programs[0], during: fault - 50_000...fault + 1_040_000, recovery: fault + 40_000, now: now)
+        let loss = Moment(microseconds: fault)
+        let recovery = loss.later(by: .milliseconds(40))
+        let window = loss.earlier(by: .milliseconds(50))...recovery.later(by: .seconds(1))
+        return ClientImpact(book.programs[0], during: window, recovery: recovery, now: now)
     }
 
     var failures: Int { log.count { !$0.isAnswered } }
 
     /// The longest time without an answer.
     var longestGap: Int64 {
-        let times = log.filter(\.isAnswered).map(\.at) + [now]
+        let times = log.filter(\.isAnswered).map(\.at) + [now.microseconds]
         return zip(times, times.dropFirst()).map { $1 - $0 }.max() ?? 0
     }
 }
@@ -102,12 +105,12 @@ private struct Trial {
         let sentence = impact.sentences(in: Trial.cluster, suspect: MemberID(1))[0]
         let facts: Comment = "\(trial.endpoints), every \(trial.pause) µs, \(trial.failures) failed: \(sentence)"
         #expect(sentence.hasSuffix("Give it all three endpoints.") == (trial.endpoints == .onlyTheDeadNode), facts)
-        #expect(impact.absence?.microseconds ?? 0 <= trial.longestGap, facts)
+        #expect(impact.absence?.length.microseconds ?? 0 <= trial.longestGap, facts)
         let troubles = trial.book.troubles(at: trial.now, in: Trial.cluster).map(\.kind)
         switch trial.endpoints {
         case .onlyTheDeadNode:
             #expect(impact.outcome == (trial.outage == nil ? .stuck : .harmed), facts)
-            #expect(impact.absence?.microseconds ?? 0 >= trial.longestGap - trial.pause * 3 - 1_000_000, facts)
+            #expect(impact.absence?.length.microseconds ?? 0 >= trial.longestGap - trial.pause * 3 - 1_000_000, facts)
             #expect(troubles == (trial.outage != nil ? [] : [trial.keepsConnections ? .lostConnection : .silent]))
         case .onlyAnotherNode, .allWithRetry:
             #expect(impact.outcome <= .harmed && troubles.isEmpty, facts)
@@ -130,7 +133,7 @@ private struct Trial {
             program.put("/a")
             book.hear(.reports([nodes.nextReport()]))
         }
-        return book.troubles(at: start + end * 1_000).map(\.kind)
+        return book.troubles(at: Moment(microseconds: start + end * 1_000)).map(\.kind)
     }
 
     @Test func aSilenceIsJudgedByTheHabitOfTheProgram() {
@@ -153,7 +156,7 @@ private struct Trial {
             nodes.now += 2_000_000
             program.fail(program.begin(.put, ScriptedProgram.putRequest("/a")), .stopped)
             book.hear(.reports([nodes.nextReport()]))
-            texts.append(book.troubles(at: nodes.now, in: Trial.cluster).map(\.text))
+            texts.append(book.troubles(at: nodes.moment, in: Trial.cluster).map(\.text))
         }
         #expect(texts == [[], ["Calls of api still go to n1, which is down, and fail. Give it all three endpoints."]])
     }
@@ -161,10 +164,11 @@ private struct Trial {
     @Test func aProgramWithoutAnsweredCallsGetsNoTick() {
         let nodes = ScriptedCluster()
         nodes.connect("cache", process: 1).watch(prefix: "/a/")
-        let fault = nodes.now + 5_000_000
+        let fault = nodes.moment.later(by: .seconds(5))
         var book = ClientBook()
         book.hear(.reports([nodes.nextReport()]))
-        let impact = ClientImpact(book.programs[0], during: fault...fault + 1_000_000, now: fault + 9_000_000)
+        let impact = ClientImpact(
+            book.programs[0], during: fault...fault.later(by: .seconds(1)), now: fault.later(by: .seconds(9)))
         #expect(impact.outcome == .unknown && impact.figures == "no call seen")
     }
 
@@ -172,9 +176,9 @@ private struct Trial {
         let trials = (1...80).lazy.map { Trial(seed: $0) }
         let trial = try #require(trials.first { $0.endpoints == .onlyTheDeadNode && $0.outage == nil })
         #expect(trial.impact.outcome == .stuck)
-        let loss = trial.fault + 3_000_000
+        let loss = Moment(microseconds: trial.fault + 3_000_000)
         let later = ClientImpact(
-            trial.book.programs[0], during: loss...loss + 1_000_000, recovery: loss, now: trial.now)
+            trial.book.programs[0], during: loss...loss.later(by: .seconds(1)), recovery: loss, now: trial.now)
         #expect(later.absence == nil)
         #expect(!later.isHarmed)
     }
@@ -185,10 +189,10 @@ private struct Trial {
         var book = ClientBook()
         book.hear(.reports([first.nextReport(), second.nextReport()]))
         book.hear(.lost(life: "a"))
-        let texts = book.troubles(at: first.now + 6_000_000, in: Trial.cluster).map(\.text)
+        let texts = book.troubles(at: first.moment.later(by: .seconds(6)), in: Trial.cluster).map(\.text)
         #expect(texts.count == 1 && texts[0].hasSuffix("only n1, which is down. Give it all three endpoints."))
         book.hear(.lost(life: "b"))
-        #expect(book.troubles(at: first.now + 6_000_000, in: Trial.cluster).isEmpty)
+        #expect(book.troubles(at: first.moment.later(by: .seconds(6)), in: Trial.cluster).isEmpty)
     }
 
     @Test func programsWithoutALaneAreCounted() {

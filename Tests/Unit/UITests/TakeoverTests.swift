@@ -42,7 +42,8 @@ import Testing
         #expect(leaders == [false, true] && book.locks.takeovers.count == 1)
         #expect(takeover.from != takeover.to && [takeover.from, takeover.to] == book.programs.map(\.label))
         #expect(takeover.texts.contains { $0.hasPrefix("db 12 took over from 11; no holder for at most 3") })
-        #expect(takeover.hasExpired && takeover.isGapBound && abs(takeover.gapMicroseconds - 3_000_000) < 50_000)
+        #expect(
+            takeover.hasExpired && takeover.isGapBound && (takeover.gap - .seconds(3)).magnitude < .milliseconds(50))
     }
 
     @Test mutating func theNextInAQueueTakesOverAtOnce() throws {
@@ -51,7 +52,7 @@ import Testing
         replicas[0].delete("/db/a")
         run(seconds: 1, renewing: [0, 1])
         let takeover = try #require(book.locks.takeovers.first)
-        #expect(leaders == [false, true] && !takeover.hasExpired && takeover.gapMicroseconds == 0)
+        #expect(leaders == [false, true] && !takeover.hasExpired && takeover.gap == .zero)
     }
 
     @Test mutating func aLockAroundShortWorkHasNoTakeovers() {
@@ -73,9 +74,9 @@ import Testing
     @Test mutating func aCallOfTheV2APIIsATroubleUntilTheProgramUsesV3() {
         replicas[0].connection.refusedV2(path: "/v2/keys/db", at: cluster.now)
         run(seconds: 1, renewing: [])
-        #expect(book.troubles(at: cluster.now).map(\.kind) == [.v2API])
+        #expect(book.troubles(at: cluster.moment).map(\.kind) == [.v2API])
         replicas[0].get("/db")
         run(seconds: 1, renewing: [])
-        #expect(book.troubles(at: cluster.now).isEmpty)
+        #expect(book.troubles(at: cluster.moment).isEmpty)
     }
 }

@@ -82,10 +82,11 @@ struct ClientListing: Encodable {
     private var locks: [Lock]?
     private var writes: WriteSample?
     private let survey: ClientSurvey
-    private let now: Int64
+    private let now: Moment
 
-    init(_ survey: ClientSurvey, at now: Int64) {
-        (self.survey, self.now) = (survey, now)
+    init(_ survey: ClientSurvey, at now: Moment) {
+        self.survey = survey
+        self.now = now
         guard let start = survey.book.since else {
             writes = survey.book.outside.writes
             locks = survey.book.outside.locks?.flatMap { lock in
@@ -93,7 +94,7 @@ struct ClientListing: Encodable {
             }
             return
         }
-        since = Format.iso(Moment(microseconds: start))
+        since = Format.iso(start)
         programs = survey.book.userPrograms.map(entry(of:))
     }
 
@@ -117,7 +118,7 @@ struct ClientListing: Encodable {
         let leases = program.liveLeases(at: now).map { lease in
             Lease(
                 id: Format.hex(lease.id), ttlSeconds: lease.ttlSeconds,
-                renewedAt: Format.iso(Moment(microseconds: lease.renewedAt)),
+                renewedAt: Format.iso(lease.lastRenewal),
                 keys: lease.keys.map { Self.text($0.wrappedValue) })
         }
         let locks = survey.book.locks.claims(of: program.id).map {
@@ -132,8 +133,8 @@ struct ClientListing: Encodable {
             failed: report.failedCount, receivedBytes: report.receivedBytes, sentBytes: report.sentBytes,
             callsPerSecond: program.rate(at: now, \.calls),
             receivedBytesPerSecond: program.rate(at: now, \.receivedBytes),
-            sentBytesPerSecond: program.rate(at: now, \.sentBytes), p50Microseconds: program.latencyMicroseconds(0.5),
-            p99Microseconds: program.latencyMicroseconds(0.99),
+            sentBytesPerSecond: program.rate(at: now, \.sentBytes), p50Microseconds: program.latency(0.5).map { Int($0.microseconds) },
+            p99Microseconds: program.latency(0.99).map { Int($0.microseconds) },
             failures: Dictionary(report.failures.map { ($0.message, $0.count) }, uniquingKeysWith: +), usage: usage,
             openWatches: report.watchCount, watches: watches, leases: leases, locks: locks,
             troubles: program.troubles(at: now).map { Trouble(kind: $0.kind.rawValue, text: $0.text) })

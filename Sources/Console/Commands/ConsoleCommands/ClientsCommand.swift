@@ -39,7 +39,7 @@ package struct ClientsCommand: ParsableCommand {
             throw CommandFailure(description: "\(error)")
         }
         let survey = try work.run { try await ClientSurvey.read(client) }
-        let listing = ClientListing(survey, at: Clock.nowMicroseconds())
+        let listing = ClientListing(survey, at: Moment(microseconds: Clock.nowMicroseconds()))
         if json { try Say.json(listing) } else { listing.print() }
         for (member, reason) in survey.missing {
             Say.complain("the clients of \(member) are missing: \(reason)")

@@ -1,8 +1,9 @@
+import Base
 import QuarterdeckModel
 
 /// The calls of a program in a span of time, as the nodes saw them. Clients, Elections and `quarterdeck test` compare
 /// such figures from before a fault with those during and after it.
-package struct CallFigures: Hashable, Codable, Sendable {
+package struct CallFigures: Hashable, Sendable {
     /// A way in which a span is worse than the one before a fault. The worst comes first.
     package enum Setback: Hashable, Sendable {
         /// No call ended, although one was due.
@@ -14,42 +15,61 @@ package struct CallFigures: Hashable, Codable, Sendable {
     }
 
     /// Scheduling alone can delay a call by this much.
-    private static let slackMicroseconds: Int64 = 100_000
+    private static let slack = TimeSpan.milliseconds(100)
     /// A shorter wait is not a setback, however quick the calls were before.
-    private static let longWaitMicroseconds: Int64 = 1_000_000
+    private static let longWait = TimeSpan.seconds(1)
 
-    package var spanMicroseconds: Int64
+    package var span: TimeSpan
     package var answered: Int
     package var failed: Int
-    package var longestWaitMicroseconds: Int64
+    package var longestWait: TimeSpan
 
-    package init(spanMicroseconds: Int64, answered: Int = 0, failed: Int = 0, longestWaitMicroseconds: Int64 = 0) {
-        self.spanMicroseconds = spanMicroseconds
+    package init(span: TimeSpan, answered: Int = 0, failed: Int = 0, longestWait: TimeSpan = .zero) {
+        self.span = span
         self.answered = answered
         self.failed = failed
-        self.longestWaitMicroseconds = longestWaitMicroseconds
+        self.longestWait = longestWait
     }
 
     package var calls: Int { answered + failed }
     /// Answered calls a second.
-    package var rate: Double { spanMicroseconds > 0 ? Double(answered) * 1e6 / Double(spanMicroseconds) : 0 }
+    package var rate: Double { span > .zero ? Double(answered) * 1e6 / Double(span.microseconds) : 0 }
 
     /// nil: these figures are not worse. That is no evidence of health if `answered` is 0.
     package func setback(against before: CallFigures) -> Setback? {
-        let due = before.rate * Double(spanMicroseconds) / 1e6
+        let due = before.rate * Double(span.microseconds) / 1e6
         if calls == 0 { return due >= 3 ? .silent : nil }
         let usualFailures = before.calls == 0 ? 0 : Double(before.failed) / Double(before.calls) * Double(calls)
         if Double(failed) > usualFailures + 2.5 * usualFailures.squareRoot() { return .failing }
-        if longestWaitMicroseconds > max(Self.longWaitMicroseconds, 3 * before.longestWaitMicroseconds) {
-            return .waiting
-        }
+        if longestWait > Self.longWait, longestWait / 3 > before.longestWait { return .waiting }
         // Calls that come at random vary by the root of their number, and a busy program varies with the load.
         return Double(answered) < due - max(due / 4, 2.5 * due.squareRoot()) ? .rarer : nil
     }
 
     /// Whether a pause between two calls has room for a call that is missing.
     /// - Parameter usual: the longest pause that the program makes when nothing is wrong.
-    package static func isSilence(_ pauseMicroseconds: Int64, usual: Int64) -> Bool {
-        pauseMicroseconds > usual + max(usual / 2, slackMicroseconds)
+    package static func isSilence(_ pause: TimeSpan, usual: TimeSpan) -> Bool {
+        pause - usual > max(usual / 2, slack)
+    }
+}
+
+/// `quarterdeck test` stores these figures with the evidence of a step.
+extension CallFigures: Codable {
+    private enum Key: CodingKey { case spanMicroseconds, answered, failed, longestWaitMicroseconds }
+
+    package init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: Key.self)
+        span = .microseconds(try values.decode(Int64.self, forKey: .spanMicroseconds))
+        answered = try values.decode(Int.self, forKey: .answered)
+        failed = try values.decode(Int.self, forKey: .failed)
+        longestWait = .microseconds(try values.decode(Int64.self, forKey: .longestWaitMicroseconds))
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var values = encoder.container(keyedBy: Key.self)
+        try values.encode(span.microseconds, forKey: .spanMicroseconds)
+        try values.encode(answered, forKey: .answered)
+        try values.encode(failed, forKey: .failed)
+        try values.encode(longestWait.microseconds, forKey: .longestWaitMicroseconds)
     }
 }

@@ -3,25 +3,27 @@ import QuarterdeckLedger
 import QuarterdeckModel
 
 /// The times at which a program calls, collected from its reports. Nodes cannot see a call that fails or waits inside
-/// the program, so a break in this rhythm is the only sign of it. Times are microseconds.
+/// the program, so a break in this rhythm is the only sign of it.
 package struct CallRhythm: Sendable {
     private enum Limit {
         static let seconds = 1_800
         static let pauses = 16
         static let silences = 64
         /// Older pauses and nodes are not part of the program's habits.
-        static let habitMicroseconds: Int64 = 120_000_000
+        static let habit = TimeSpan.minutes(2)
+        /// A recording can hold any time, and multiples of a pause must not overflow.
+        static let pause = TimeSpan.seconds(1 << 30)
     }
 
     private struct Second: Sendable {
-        var second: UInt32
+        var start: Moment
         var answered: UInt32
         var failed: UInt32
     }
 
     private struct Pause: Sendable {
-        var end: Int64
-        var length: Int64
+        var end: Moment
+        var length: TimeSpan
         var isSilence: Bool
     }
 
@@ -29,34 +31,34 @@ package struct CallRhythm: Sendable {
     private var seconds: [Second] = []
     /// The longest recent ones, the longest first.
     private var pauses: [Pause] = []
-    private var lastUses: [MemberID: Int64] = [:]
+    private var lastUses: [MemberID: Moment] = [:]
     private var callCount = 0
-    private var firstAt: Int64?
-    private var heardAt: Int64 = 0
+    private var firstAt: Moment?
+    private var reportedAt = Moment.epoch
     /// The end of the last time at which it is known to have called.
-    private(set) var lastAt: Int64 = 0
+    private(set) var lastAt = Moment.epoch
     /// The silences that have ended, oldest first.
-    private(set) var silences: [ClosedRange<Int64>] = []
+    private(set) var silences: [ClosedRange<Moment>] = []
 
     /// The members that it used in the two minutes before its last call.
-    var nodes: [MemberID] { lastUses.filter { lastAt - $0.value < Limit.habitMicroseconds }.keys.sorted() }
+    var nodes: [MemberID] { lastUses.filter { lastAt.since($0.value) < Limit.habit }.keys.sorted() }
 
     /// The time from its first call to its last.
-    var ageMicroseconds: Int64 { firstAt.map { lastAt - $0 } ?? 0 }
+    var age: TimeSpan { lastAt.since(firstAt ?? lastAt) }
 
     /// Its longest ordinary pause. Three silences make a habit. nil: it has not called for long enough.
-    var usualPause: Int64? {
-        let ordinary = pauses.first { !$0.isSilence }?.length ?? 0
-        let usual = max(ordinary, pauses.count > 2 ? pauses[2].length : 0)
-        return callCount >= 4 && ageMicroseconds >= max(2_000_000, 2 * usual) ? usual : nil
+    var usualPause: TimeSpan? {
+        let ordinary = pauses.first { !$0.isSilence }?.length ?? .zero
+        let usual = max(ordinary, pauses.count > 2 ? pauses[2].length : .zero)
+        return callCount >= 4 && age >= max(.seconds(2), usual * 2) ? usual : nil
     }
 
     /// The figures of whole seconds. nil: they are no longer known.
-    func figures(ofSeconds range: Range<Int64>) -> CallFigures? {
-        if seconds.count == Limit.seconds, range.lowerBound < seconds[0].second { return nil }
-        var figures = CallFigures(spanMicroseconds: (range.upperBound - range.lowerBound) * 1_000_000)
-        for second in seconds.reversed().prefix(while: { $0.second >= range.lowerBound })
-        where second.second < range.upperBound {
+    func figures(ofSeconds range: Range<Moment>) -> CallFigures? {
+        if seconds.count == Limit.seconds, range.lowerBound < seconds[0].start { return nil }
+        var figures = CallFigures(span: range.upperBound.since(range.lowerBound))
+        for second in seconds.reversed().prefix(while: { $0.start >= range.lowerBound })
+        where second.start < range.upperBound {
             figures.answered += Int(second.answered)
             figures.failed += Int(second.failed)
         }
@@ -64,23 +66,24 @@ package struct CallRhythm: Sendable {
     }
 
     /// The figures of up to ten whole seconds before a time, or of three of its pauses if that is longer.
-    func figures(before time: Int64) -> CallFigures? {
-        let end = time / 1_000_000
-        let start = max(end - max(10, 3 * (usualPause ?? 0) / 1_000_000), (firstAt ?? time) / 1_000_000 + 1)
+    func figures(before time: Moment) -> CallFigures? {
+        let end = time.startOfSecond
+        let length = max(.seconds(10), (usualPause ?? .zero) * 3).wholeSeconds
+        let start = max(end.earlier(by: length), (firstAt ?? time).startOfNextSecond)
         return start < end ? figures(ofSeconds: start..<end) : nil
     }
 
     /// - Parameter now: the time of the report.
-    mutating func add(_ report: ProgramReport, at now: Int64) {
-        defer { heardAt = now }
+    mutating func add(_ report: ProgramReport, at now: Moment) {
+        defer { reportedAt = now }
         for member in report.members { lastUses[member] = now }
         // A program that waits for an answer or for a lock is not silent.
-        let waits = report.locks.filter { $0.state == .waits }.map(\.since) + [report.waitingSince].filter { $0 > 0 }
+        let waits = report.locks.filter { $0.state == .waits }.map(\.start) + [report.waitStart].compactMap(\.self)
         var times = waits.map { min($0, now)...now }
         if report.callCount != callCount {
             let listed = report.calls.filter { $0.end > lastAt }
-            for call in listed { lastUses[call.member] = max(call.end, lastUses[call.member] ?? 0) }
-            times += listed.map { $0.at...max($0.at, $0.end) }
+            for call in listed { lastUses[call.member] = max(call.end, lastUses[call.member] ?? .epoch) }
+            times += listed.map { $0.start...max($0.start, $0.end) }
             if report.callCount - callCount > listed.count { times += unlistedTimes(of: report) }
             addSeconds(report.seconds)
             callCount = report.callCount
@@ -88,56 +91,55 @@ package struct CallRhythm: Sendable {
         for time in times.sorted(by: { $0.lowerBound < $1.lowerBound }) {
             addActivity(time, isScheduled: isRenewal(at: time.lowerBound, in: report))
         }
-        lastUses = lastUses.filter { now - $0.value < Limit.habitMicroseconds || lastAt - $0.value < 1_000_000 }
+        lastUses = lastUses.filter { now.since($0.value) < Limit.habit || lastAt.since($0.value) < .seconds(1) }
     }
 
     /// A report lists only some calls of a busy program. It counts as active throughout such a second, so that a
     /// silence is never longer than the true one.
-    private func unlistedTimes(of report: ProgramReport) -> [ClosedRange<Int64>] {
-        let listed = Dictionary(report.calls.map { ($0.end / 1_000_000, 1) }, uniquingKeysWith: +)
-        var times: [ClosedRange<Int64>] = report.seconds.compactMap { count in
-            let second = Int64(count.second)
-            guard count.calls > listed[second] ?? 0 else { return nil }
-            let start = max(second * 1_000_000, heardAt, report.firstAt)
-            let end = min((second + 1) * 1_000_000, report.lastAt)
+    private func unlistedTimes(of report: ProgramReport) -> [ClosedRange<Moment>] {
+        let listed = Dictionary(report.calls.map { ($0.end.startOfSecond, 1) }, uniquingKeysWith: +)
+        var times: [ClosedRange<Moment>] = report.seconds.compactMap { count in
+            guard count.calls > listed[count.start] ?? 0 else { return nil }
+            let start = max(count.start, reportedAt, report.firstSeen)
+            let end = min(count.start.startOfNextSecond, report.lastSeen)
             return start <= end ? start...end : nil
         }
         // The ledger has dropped the seconds that this console missed.
-        let known = report.seconds.filter { Int64($0.second) >= heardAt / 1_000_000 }
+        let known = report.seconds.filter { $0.start >= reportedAt.startOfSecond }
         if firstAt != nil, known.reduce(0, { $0 + $1.calls }) < report.callCount - callCount, let first = known.first {
-            times.append(lastAt...max(lastAt, Int64(first.second) * 1_000_000))
+            times.append(lastAt...max(lastAt, first.start))
         }
         return times
     }
 
     private mutating func addSeconds(_ counts: [SecondCount]) {
         guard let first = counts.first else { return }
-        while seconds.last.map({ $0.second >= first.second }) == true { seconds.removeLast() }
+        while seconds.last.map({ $0.start >= first.start }) == true { seconds.removeLast() }
         seconds += counts.filter { $0.calls > 0 }.map {
             Second(
-                second: UInt32(clamping: $0.second), answered: UInt32(clamping: $0.calls - $0.failed),
-                failed: UInt32(clamping: $0.failed))
+                start: $0.start, answered: UInt32(clamping: $0.calls - $0.failed), failed: UInt32(clamping: $0.failed))
         }
         seconds.removeFirst(max(0, seconds.count - Limit.seconds))
     }
 
     /// Whether a call is the punctual renewal of a lease, after a pause of about a third of its time. An idle program
     /// makes no other calls.
-    private func isRenewal(at time: Int64, in report: ProgramReport) -> Bool {
-        guard time - lastAt >= 3_000_000,
-            report.calls.contains(where: { $0.at == time && $0.operation == "keep-alive" })
+    private func isRenewal(at time: Moment, in report: ProgramReport) -> Bool {
+        let pause = time.since(lastAt).wholeSeconds
+        guard pause >= .seconds(3),
+            report.calls.contains(where: { $0.start == time && $0.operation == "keep-alive" })
         else { return false }
-        return report.leases.contains { (time - lastAt) / 1_000_000 <= $0.ttlSeconds / 3 && $0.state == .granted }
+        return report.leases.contains { pause <= $0.ttl / 3 && $0.state == .granted }
     }
 
-    private mutating func addActivity(_ time: ClosedRange<Int64>, isScheduled: Bool) {
+    private mutating func addActivity(_ time: ClosedRange<Moment>, isScheduled: Bool) {
         defer { lastAt = max(lastAt, time.upperBound) }
         guard firstAt != nil else { return firstAt = time.lowerBound }
-        let length = time.lowerBound - lastAt
-        guard length > 0 else { return }
+        let length = min(time.lowerBound.since(lastAt), Limit.pause)
+        guard length > .zero else { return }
         let isSilence = !isScheduled && usualPause.map { CallFigures.isSilence(length, usual: $0) } ?? false
         if isSilence { silences = (silences + [lastAt...time.lowerBound]).suffix(Limit.silences) }
-        pauses.removeAll { lastAt - $0.end > Limit.habitMicroseconds }
+        pauses.removeAll { lastAt.since($0.end) > Limit.habit }
         let place = pauses.firstIndex { $0.length <= length } ?? pauses.count
         pauses.insert(Pause(end: time.lowerBound, length: length, isSilence: isSilence), at: place)
         if pauses.count > Limit.pauses { pauses.removeLast() }

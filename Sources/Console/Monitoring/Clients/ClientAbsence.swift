@@ -4,19 +4,15 @@ import QuarterdeckModel
 
 /// A time in which no call of a program reached a node, although it had lost its connection or a call was due.
 package struct ClientAbsence: Hashable, Sendable {
-    package var time: ClosedRange<Int64>
+    package var time: ClosedRange<Moment>
     package var isOver: Bool
     /// A node or a fault closed its last connection, or the only node that knew it does not answer.
     package var hasLostConnection: Bool
 
-    package var microseconds: Int64 { time.upperBound - time.lowerBound }
+    package var length: TimeSpan { time.duration }
 
     /// Whole seconds while it grows.
-    var lengthText: String {
-        let milliseconds = microseconds / 1_000
-        return isOver || milliseconds < 1_000
-            ? Format.span(milliseconds: milliseconds) : Format.age(milliseconds: milliseconds)
-    }
+    var lengthText: String { isOver || length < .seconds(1) ? Format.span(length) : Format.age(length) }
 }
 
 /// The members of a cluster, as far as they explain the absence of a program.
@@ -24,8 +20,8 @@ package struct ClientSurroundings: Sendable {
     package var names: [MemberID: String]
     /// The members that cannot serve a program, and why: `is down`, `hangs`.
     package var failures: [MemberID: String]
-    /// The start of each failure, in microseconds, where it is known.
-    package var starts: [MemberID: Int64] = [:]
+    /// The start of each failure, where it is known.
+    package var starts: [MemberID: Moment] = [:]
 
     package init(names: [MemberID: String] = [:], failures: [MemberID: String] = [:]) {
         self.names = names
@@ -33,7 +29,7 @@ package struct ClientSurroundings: Sendable {
     }
 
     /// Whether a member that the program used has failed, and did so by that time.
-    func hasFailedNode(of program: ClientProgram, by time: Int64) -> Bool {
+    func hasFailedNode(of program: ClientProgram, by time: Moment) -> Bool {
         program.rhythm.nodes.contains { failures[$0] != nil && starts[$0] ?? time <= time }
     }
 
@@ -52,29 +48,27 @@ package struct ClientSurroundings: Sendable {
 
 extension ClientProgram {
     /// A program that connects again within this time has only waited for its connection.
-    static let reconnectMicroseconds: Int64 = 100_000
+    static let reconnectTime = TimeSpan.milliseconds(100)
 
     /// The absence that lasts. A silence counts only when a report of its next call would have arrived.
-    package func absence(at now: Int64) -> ClientAbsence? {
-        guard !report.isConsole, report.summedPrograms == 0, report.waitingSince == 0, let lag = reportLagMicroseconds
+    package func absence(at now: Moment) -> ClientAbsence? {
+        guard !report.isConsole, report.summedPrograms == 0, report.waitStart == nil, let lag = reportLag
         else { return nil }
         if let since = disconnectedAt, since < now {
             return ClientAbsence(time: since...now, isOver: false, hasLostConnection: true)
         }
         guard let usual = rhythm.usualPause, !report.locks.contains(where: { $0.state == .waits }),
-            CallFigures.isSilence(now - lag - rhythm.lastAt, usual: usual)
+            CallFigures.isSilence(now.earlier(by: lag).since(rhythm.lastAt), usual: usual)
         else { return nil }
         return ClientAbsence(time: rhythm.lastAt...now, isOver: false, hasLostConnection: false)
     }
 
     /// All absences that are known, oldest first.
-    package func absences(at now: Int64) -> [ClientAbsence] {
-        let cuts = report.stalls.filter { $0.calls == 0 && $0.to - $0.from >= Self.reconnectMicroseconds }
-            .map { ClientAbsence(time: $0.from...$0.to, isOver: true, hasLostConnection: true) }
+    package func absences(at now: Moment) -> [ClientAbsence] {
+        let cuts = report.stalls.filter { $0.calls == 0 && $0.time.duration >= Self.reconnectTime }
+            .map { ClientAbsence(time: $0.time, isOver: true, hasLostConnection: true) }
         let silences = rhythm.silences.filter { silence in
-            !cuts.contains {
-                $0.time.overlaps(silence) && 2 * $0.microseconds >= silence.upperBound - silence.lowerBound
-            }
+            !cuts.contains { $0.time.overlaps(silence) && $0.length >= silence.duration / 2 }
         }
         let past = cuts + silences.map { ClientAbsence(time: $0, isOver: true, hasLostConnection: false) }
         return past.sorted { $0.time.lowerBound < $1.time.lowerBound } + (absence(at: now).map { [$0] } ?? [])

@@ -15,15 +15,15 @@ package struct ClientBook: Sendable {
     }
 
     /// A console reads the ledger of a playground twice a second, and those of other nodes at least every 3 s.
-    private static let sharedLagMicroseconds: Int64 = 1_000_000
-    private static let lagMicroseconds: Int64 = 4_000_000
+    private static let sharedLag = TimeSpan.seconds(1)
+    private static let lag = TimeSpan.seconds(4)
 
     private struct Ledger: Sendable {
         var life: String
         var machine = ""
         var sequence = 0
-        var since: Int64 = 0
-        var at: Int64 = 0
+        var since = Moment.epoch
+        var at = Moment.epoch
         var isShared = false
         var programs: [Int: ProgramReport] = [:]
         var releases: [LockRelease] = []
@@ -48,8 +48,8 @@ package struct ClientBook: Sendable {
     package var hasLedger: Bool { !ledgers.isEmpty }
     /// The ledgers that no longer answer. Their counts are those of their last reports.
     package var lostCount: Int { ledgers.count(where: \.isLost) }
-    /// The start of the counts, in microseconds.
-    package var since: Int64? { ledgers.map(\.since).min() }
+    /// The start of the counts.
+    package var since: Moment? { ledgers.map(\.since).min() }
     /// All programs but the console.
     package var userPrograms: [ClientProgram] { programs.filter { !$0.report.isConsole } }
 
@@ -95,8 +95,10 @@ package struct ClientBook: Sendable {
         ledgers[index].isLost = false
         let known = ledgers[index].sequence
         guard report.sequence > known else { return }
-        (ledgers[index].machine, ledgers[index].since) = (report.machine, report.since)
-        (ledgers[index].at, ledgers[index].isShared) = (report.at, report.isShared)
+        ledgers[index].machine = report.machine
+        ledgers[index].since = report.start
+        ledgers[index].at = report.time
+        ledgers[index].isShared = report.isShared
         ledgers[index].sequence = report.sequence
         ledgers[index].releases = Array((report.releases ?? []).suffix(Limit.releases))
         let numbers = Set(report.numbers.prefix(2 * ClientLedger.programLimit))
@@ -137,14 +139,15 @@ package struct ClientBook: Sendable {
                 }
             }
         }
-        programs.sort { ($0.report.firstAt, $0.id.number) < ($1.report.firstAt, $1.id.number) }
+        programs.sort { ($0.report.firstSeen, $0.id.number) < ($1.report.firstSeen, $1.id.number) }
         let live = ledgers.filter { !$0.isLost }
-        let lag = live.isEmpty ? nil : live.allSatisfy(\.isShared) ? Self.sharedLagMicroseconds : Self.lagMicroseconds
-        let now = ledgers.map(\.at).max() ?? 0
+        let lag = live.isEmpty ? nil : live.allSatisfy(\.isShared) ? Self.sharedLag : Self.lag
+        let now = ledgers.map(\.at).max() ?? .epoch
         for index in programs.indices where !programs[index].report.isConsole {
             var rhythm = rhythms.removeValue(forKey: programs[index].id) ?? CallRhythm()
             rhythm.add(programs[index].report, at: now)
-            (programs[index].rhythm, programs[index].reportLagMicroseconds) = (rhythm, lag)
+            programs[index].rhythm = rhythm
+            programs[index].reportLag = lag
         }
         let running = programs.indices.filter {
             programs[$0].report.identity.process != 0 && !programs[$0].report.hasEnded

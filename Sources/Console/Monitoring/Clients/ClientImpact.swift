@@ -21,13 +21,13 @@ package struct ClientImpact: Sendable {
     }
 
     /// The whole seconds after a fault in which the rate is compared.
-    private static let recoverySeconds: Int64 = 5
+    private static let recoveryTime = TimeSpan.seconds(5)
     /// A call that was under way at the fault began at most this much earlier.
-    private static let callMicroseconds: Int64 = 500_000
+    private static let callTime = TimeSpan.milliseconds(500)
 
     package var program: ClientProgram
     /// Its longest time with a call that had no answer.
-    package var waitedMicroseconds: Int64 = 0
+    package var waited = TimeSpan.zero
     /// That time has not ended.
     package var isWaiting = false
     package var failedCount = 0
@@ -44,47 +44,48 @@ package struct ClientImpact: Sendable {
     private let hasLostLease: Bool
 
     /// - Parameters:
-    ///   - window: from the loss of the leader until programs should have recovered, in microseconds.
+    ///   - window: from the loss of the leader until programs should have recovered.
     ///   - recovery: the time from which the cluster answered again. nil: the window is not that of an election.
-    package init(_ program: ClientProgram, during window: ClosedRange<Int64>, recovery: Int64? = nil, now: Int64) {
+    package init(_ program: ClientProgram, during window: ClosedRange<Moment>, recovery: Moment? = nil, now: Moment) {
         self.program = program
         hasLostLease = program.isPresent(at: now) && program.lostLease(at: now) != nil
         // Trouble that began earlier has another cause.
-        let start = recovery == nil ? 0 : window.lowerBound - Self.callMicroseconds
+        let start = recovery == nil ? Moment.epoch : window.lowerBound.earlier(by: Self.callTime)
         for wait in program.waits(at: now) where wait.overlaps(window) && wait.lowerBound >= start {
-            guard wait.upperBound - wait.lowerBound > waitedMicroseconds else { continue }
-            waitedMicroseconds = wait.upperBound - wait.lowerBound
+            guard wait.duration > waited else { continue }
+            waited = wait.duration
             isWaiting = wait.upperBound >= now
         }
         failedCalls = program.report.failedCalls.filter {
-            $0.at >= start && $0.at <= window.upperBound && $0.end >= window.lowerBound
+            $0.start >= start && $0.start <= window.upperBound && $0.end >= window.lowerBound
         }
         // A report lists only the newest failed calls.
-        let (first, last) = (window.lowerBound / 1_000_000 + 1, window.upperBound / 1_000_000)
-        let counted = program.rhythm.figures(ofSeconds: first..<max(first, last))?.failed
+        let first = window.lowerBound.startOfNextSecond
+        let counted = program.rhythm.figures(ofSeconds: first..<max(first, window.upperBound.startOfSecond))?.failed
         failedCount = max(failedCalls.count, counted ?? 0)
-        hasEnded = program.report.hasEnded && program.report.runs == 1 && program.report.lastAt <= window.upperBound
+        hasEnded = program.report.hasEnded && program.report.runs == 1 && program.report.lastSeen <= window.upperBound
         // A program that was silent long before the fault is idle.
-        let usual = program.rhythm.usualPause ?? 0
-        let earliest = window.lowerBound - 2 * usual - 5_000_000
+        let usual = program.rhythm.usualPause ?? .zero
+        let earliest = window.lowerBound.earlier(by: usual * 2 + .seconds(5))
         // A slow program may first try the failed node some calls later.
-        let span = window.lowerBound...window.upperBound + min(2 * usual, Self.recoverySeconds * 1_000_000)
+        let span = window.lowerBound...window.upperBound.later(by: min(usual * 2, Self.recoveryTime))
         absence = program.absences(at: now)
             .filter { $0.time.overlaps(span) && ($0.hasLostConnection || $0.time.lowerBound >= earliest) }
             // An absence counts from the last call or report that arrived.
-            .filter { $0.time.lowerBound >= start - usual - (program.isOld ? program.reportLagMicroseconds ?? 0 : 0) }
+            .filter { $0.time.lowerBound >= start.earlier(by: usual + program.lostLedgerLag) }
             .filter { $0.isOver || !program.report.hasEnded || program.report.runs > 1 }
-            .max { ($0.isOver ? $0.microseconds : .max) < ($1.isOver ? $1.microseconds : .max) }
+            .max { ($0.isOver ? $0.length : .forever) < ($1.isOver ? $1.length : .forever) }
         measure(from: recovery ?? window.lowerBound, faultAt: window.lowerBound, now: now)
     }
 
-    private mutating func measure(from recovery: Int64, faultAt: Int64, now: Int64) {
+    private mutating func measure(from recovery: Moment, faultAt: Moment, now: Moment) {
         let rhythm = program.rhythm
-        let first = recovery / 1_000_000 + 1
-        let last = first + max(Self.recoverySeconds, 2 * (rhythm.usualPause ?? 0) / 1_000_000)
-        let early = program.report.calls.count { $0.failure == nil && $0.end >= recovery && $0.end / 1_000_000 < first }
+        let first = recovery.startOfNextSecond
+        let last = first.later(by: max(Self.recoveryTime, (rhythm.usualPause ?? .zero) * 2).wholeSeconds)
+        let early = program.report.calls.count { $0.failure == nil && $0.end >= recovery && $0.end < first }
         answeredCount = rhythm.figures(ofSeconds: first..<last).map { $0.answered + early }
-        let reported = min(last, (now - (program.reportLagMicroseconds ?? now)) / 1_000_000)
+        guard let lag = program.reportLag else { return }
+        let reported = min(last, now.earlier(by: lag).startOfSecond)
         guard first < reported, !program.report.hasEnded, let before = rhythm.figures(before: faultAt),
             let after = rhythm.figures(ofSeconds: first..<reported), after.setback(against: before) == .rarer
         else { return }
@@ -93,22 +94,22 @@ package struct ClientImpact: Sendable {
 
     package var outcome: Outcome {
         if isWaiting || absence?.isOver == false { return .stuck }
-        if failedCount > 0 || absence != nil || rates != nil || waitedMicroseconds >= 1_000_000 { return .harmed }
+        if failedCount > 0 || absence != nil || rates != nil || waited >= .seconds(1) { return .harmed }
         if answeredCount ?? 0 == 0 || hasEnded { return .unknown }
-        return waitedMicroseconds > 0 ? .delayed : .unharmed
+        return waited > .zero ? .delayed : .unharmed
     }
 
-    package var isHarmed: Bool { outcome >= .delayed || waitedMicroseconds > 0 }
+    package var isHarmed: Bool { outcome >= .delayed || waited > .zero }
 
     /// For sorting: the larger one is worse.
-    package var severity: (Outcome, Int, Int64, Int) {
-        (outcome, hasLostLease ? 1 : 0, max(waitedMicroseconds, absence?.microseconds ?? 0), failedCount)
+    package var severity: (Outcome, Int, TimeSpan, Int) {
+        (outcome, hasLostLease ? 1 : 0, max(waited, absence?.length ?? .zero), failedCount)
     }
 
     /// For the side of a lane: `1,310 ms, 1 failed`.
     package var figures: String {
         if let absence = mainAbsence { return "silent for \(absence.lengthText)" }
-        let wait = waitedMicroseconds > 0 ? [Format.span(milliseconds: waitedMicroseconds / 1_000)] : []
+        let wait = waited > .zero ? [Format.span(waited)] : []
         let parts = wait + (failedCount > 0 ? ["\(Format.count(failedCount)) failed"] : [])
         if !parts.isEmpty { return parts.joined(separator: ", ") }
         if let rates { return "\(ClientText.rate(rates.before)) → \(ClientText.rate(rates.after)) calls/s" }
@@ -148,7 +149,7 @@ package struct ClientImpact: Sendable {
 
     /// The absence, unless a wait was longer.
     private var mainAbsence: ClientAbsence? {
-        absence.flatMap { !$0.isOver || $0.microseconds > waitedMicroseconds ? $0 : nil }
+        absence.flatMap { !$0.isOver || $0.length > waited ? $0 : nil }
     }
 
     /// `a put`, `2 calls`. nil: none has failed.
@@ -157,13 +158,14 @@ package struct ClientImpact: Sendable {
         let operations = Set(failedCalls.map { ClientText.safe($0.operation) })
         let kind = operations.count == 1 && failedCalls.count == failedCount ? operations.first ?? "call" : "call"
         let article = kind.first.map { "aeiou".contains($0) } == true ? "an" : "a"
-        return failedCount == 1 ? "\(article) \(kind)" : Format.plural(Int64(failedCount), kind == "watch" ? "call" : kind)
+        return failedCount == 1
+            ? "\(article) \(kind)" : Format.plural(Int64(failedCount), kind == "watch" ? "call" : kind)
     }
 
     private var waitsAndFailures: String? {
         let name = program.label
-        guard waitedMicroseconds > 0 else { return failures.map { "\(name) did not wait, but \($0) failed." } }
-        let time = Format.span(milliseconds: waitedMicroseconds / 1_000)
+        guard waited > .zero else { return failures.map { "\(name) did not wait, but \($0) failed." } }
+        let time = Format.span(waited)
         let wait = isWaiting ? "\(name) has waited \(time) so far" : "\(name) waited \(time)"
         let since = answeredCount == 0 && !isWaiting && failedCount > 0 ? " None was answered after the fault." : ""
         return wait + (failures.map { ", and \($0) failed." } ?? ".") + since
@@ -172,11 +174,10 @@ package struct ClientImpact: Sendable {
 
 extension ClientProgram {
     /// The times in which it had a slow call or connected again, in order and without overlaps.
-    package func waits(at now: Int64) -> [ClosedRange<Int64>] {
-        var times = report.stalls.filter { $0.calls > 0 || $0.to - $0.from < Self.reconnectMicroseconds }
-            .map { $0.from...max($0.from, $0.to) }
-        if report.waitingSince > 0, report.waitingSince < now { times.append(report.waitingSince...now) }
-        var joined: [ClosedRange<Int64>] = []
+    package func waits(at now: Moment) -> [ClosedRange<Moment>] {
+        var times = report.stalls.filter { $0.calls > 0 || $0.time.duration < Self.reconnectTime }.map(\.time)
+        if let start = report.waitStart, start < now { times.append(start...now) }
+        var joined: [ClosedRange<Moment>] = []
         for time in times.sorted(by: { $0.lowerBound < $1.lowerBound }) {
             guard let last = joined.last, time.lowerBound <= last.upperBound else {
                 joined.append(time)
@@ -187,11 +188,14 @@ extension ClientProgram {
         return joined
     }
 
-    package func existed(during window: ClosedRange<Int64>, now: Int64) -> Bool {
+    package func existed(during window: ClosedRange<Moment>, now: Moment) -> Bool {
         // The last call of a program that the fault has silenced was before the fault.
-        let pause = rhythm.usualPause.map { 2 * $0 + (isOld ? reportLagMicroseconds ?? 0 : 0) } ?? 0
-        let isSeen = isPresent(at: now) || report.lastAt + pause >= window.lowerBound
-        let isCut = disconnectedAt.map { $0 + (reportLagMicroseconds ?? 0) >= window.lowerBound } ?? false
-        return report.firstAt <= window.upperBound && (isSeen || isCut)
+        let pause = rhythm.usualPause.map { $0 * 2 + lostLedgerLag } ?? .zero
+        let isSeen = isPresent(at: now) || report.lastSeen.later(by: pause) >= window.lowerBound
+        let isCut = disconnectedAt.map { $0.later(by: reportLag ?? .zero) >= window.lowerBound } ?? false
+        return report.firstSeen <= window.upperBound && (isSeen || isCut)
     }
+
+    /// A lost ledger may have seen calls for this long after its last report.
+    fileprivate var lostLedgerLag: TimeSpan { isOld ? reportLag ?? .zero : .zero }
 }

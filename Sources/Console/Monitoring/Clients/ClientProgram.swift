@@ -6,7 +6,7 @@ import QuarterdeckModel
 package struct ClientProgram: Sendable {
     package static let consoleName = "this console"
     /// A program without a known process counts as present for this long after its last call.
-    private static let presenceMicroseconds: Int64 = 10_000_000
+    private static let presenceTime = TimeSpan.seconds(10)
 
     package private(set) var report: ProgramReport
     /// Never empty.
@@ -17,12 +17,12 @@ package struct ClientProgram: Sendable {
     var hasNamesake = false
     var rhythm = CallRhythm()
     /// The longest time until the report of a call arrives. nil: no ledger answers, so nothing is known.
-    var reportLagMicroseconds: Int64?
-    /// The last sign of a connection that it had to a ledger that is lost. 0: it had none.
-    private var lastConnectedAt: Int64 = 0
+    var reportLag: TimeSpan?
+    /// The last sign of a connection that it had to a ledger that is lost.
+    private var lastConnectedAt: Moment?
 
     /// - Parameter lostAt: the time of the last report of a ledger that is lost.
-    init(_ report: ProgramReport, source: ProgramSource, lostAt: Int64?) {
+    init(_ report: ProgramReport, source: ProgramSource, lostAt: Moment?) {
         self.report = report
         sources = [source]
         isOld = lostAt != nil
@@ -48,16 +48,13 @@ package struct ClientProgram: Sendable {
     /// The name, with the process if another program has the same name.
     package var label: String { hasNamesake ? "\(name) \(report.identity.process)" : name }
 
-    package func isPresent(at now: Int64) -> Bool {
+    package func isPresent(at now: Moment) -> Bool {
         guard !isOld, !report.hasEnded else { return false }
-        return report.identity.process != 0 || report.connections > 0 || now - report.lastAt < Self.presenceMicroseconds
+        return report.identity.process != 0 || report.connections > 0 || now.since(report.lastSeen) < Self.presenceTime
     }
 
     /// The time since which it has no connection, unless it closed the last one itself.
-    var disconnectedAt: Int64? {
-        let since = isOld ? lastConnectedAt : report.disconnectedAt
-        return since > 0 && !report.hasEnded ? since : nil
-    }
+    var disconnectedAt: Moment? { report.hasEnded ? nil : isOld ? lastConnectedAt : report.disconnection }
 
     /// The members that it works with. Most client libraries connect to every endpoint, and some then use only one. A
     /// program without a connection is at the member that it used last.
@@ -73,28 +70,30 @@ package struct ClientProgram: Sendable {
     // MARK: Figures
 
     /// The figure of each of the last whole seconds, oldest first. nil: before its first call.
-    package func series(_ count: Int, at now: Int64, _ figure: (SecondCount) -> Int) -> [Int?] {
-        let end = Int(now / 1_000_000)
-        var values: [Int?] = (end - count..<end).map { $0 >= report.firstAt / 1_000_000 ? 0 : nil }
-        for second in report.seconds where (end - count..<end).contains(second.second) {
-            values[second.second - end + count] = figure(second)
+    package func series(_ count: Int, at now: Moment, _ figure: (SecondCount) -> Int) -> [Int?] {
+        let start = now.startOfSecond.earlier(by: .seconds(Int64(count)))
+        let first = report.firstSeen.startOfSecond.since(start)
+        var values: [Int?] = (0..<Int64(count)).map { .seconds($0) >= first ? 0 : nil }
+        for second in report.seconds {
+            let index = Int(second.start.since(start).seconds)
+            if values.indices.contains(index) { values[index] = figure(second) }
         }
         return values
     }
 
     /// The mean of the five seconds before the last one, whose report may still be on its way.
-    package func rate(at now: Int64, _ figure: (SecondCount) -> Int) -> Double {
-        let values = series(5, at: now - 1_000_000, figure).compactMap(\.self)
+    package func rate(at now: Moment, _ figure: (SecondCount) -> Int) -> Double {
+        let values = series(5, at: now.earlier(by: .seconds(1)), figure).compactMap(\.self)
         return values.isEmpty ? 0 : Double(values.reduce(0, +)) / Double(values.count)
     }
 
     /// The upper bound of the bucket, or the slowest call. nil: it has made no call lately.
-    package func latencyMicroseconds(_ share: Double) -> Int? {
+    package func latency(_ share: Double) -> TimeSpan? {
         var rest = report.latency.reduce(0) { $0 + Double($1.count) } * share
         for bucket in report.latency {
             rest -= Double(bucket.count)
             guard rest <= 0 else { continue }
-            return Int(min(bucket.upperMicroseconds, report.seconds.map(\.slowestMicroseconds).max() ?? .max))
+            return min(bucket.upperBound, report.seconds.map(\.slowest).max() ?? .forever)
         }
         return nil
     }
@@ -111,7 +110,7 @@ package struct ClientProgram: Sendable {
         }
     }
 
-    package func liveLeases(at now: Int64) -> [LeaseReport] {
+    package func liveLeases(at now: Moment) -> [LeaseReport] {
         report.leases.filter { $0.state == .granted && !$0.isOverdue(at: now) }
     }
 
@@ -122,7 +121,7 @@ package struct ClientProgram: Sendable {
         sources += program.sources
         report.hasEnded = isOld ? other.hasEnded : program.isOld ? report.hasEnded : report.hasEnded && other.hasEnded
         isOld = isOld && program.isOld
-        lastConnectedAt = max(lastConnectedAt, program.lastConnectedAt)
+        lastConnectedAt = [lastConnectedAt, program.lastConnectedAt].compactMap(\.self).max()
         let counts: [WritableKeyPath<ProgramReport, Int>] = [
             \.connections, \.connects, \.callCount, \.failedCount, \.receivedBytes, \.sentBytes, \.watchCount,
             \.summedPrograms, \.refusedLogins,
@@ -185,13 +184,9 @@ extension Array {
     }
 }
 
-extension CallRecord {
-    package var end: Int64 { at + tookMicroseconds }
-}
-
 extension LeaseReport {
     /// An election gives all leases their full time again, so that an overdue lease may still exist.
-    package func isOverdue(at now: Int64) -> Bool { (now - renewedAt) / 1_000_000 > ttlSeconds }
+    func isOverdue(at now: Moment) -> Bool { now.since(lastRenewal).wholeSeconds > ttl }
 }
 
 extension KeyRange {

@@ -66,7 +66,7 @@ package enum ClientText {
     }
 
     /// `grpc-go/1.71, from 127.0.0.1, 14 runs`
-    package static func origin(of program: ClientProgram, at now: Int64) -> String {
+    package static func origin(of program: ClientProgram, at now: Moment) -> String {
         let report = program.report
         guard report.summedPrograms == 0 else {
             return
@@ -77,18 +77,18 @@ package enum ClientText {
         parts[1] = "from " + parts[1]
         if !report.identity.certificate.isEmpty { parts.append("certificate " + safe(report.identity.certificate)) }
         if report.runs > 1 { parts.append("\(Format.count(report.runs)) runs") }
-        parts.append("first seen \(Format.age(milliseconds: (now - report.firstAt) / 1_000)) ago")
+        parts.append("first seen \(Format.age(now.since(report.firstSeen))) ago")
         return parts.filter { !$0.isEmpty }.joined(separator: ", ")
     }
 
     /// - Parameter name: returns the name of a member.
     package static func details(
-        of program: ClientProgram, in book: ClientBook, at now: Int64, name: (MemberID) -> String
+        of program: ClientProgram, in book: ClientBook, at now: Moment, name: (MemberID) -> String
     )
         -> [Detail]
     {
         let report = program.report
-        func age(_ since: Int64) -> String { Format.age(milliseconds: (now - since) / 1_000) }
+        func age(_ start: Moment) -> String { Format.age(now.since(start)) }
         // The smaller totals come last, so that they do not push failures and watches off the screen.
         let totals = usage(of: report)
         let (largest, smaller) = (totals.prefix(7).joined(separator: ", "), totals.dropFirst(7))
@@ -100,7 +100,7 @@ package enum ClientText {
         }
         let isPresent = program.isPresent(at: now)
         for watch in program.lostWatches where isPresent {
-            let end = "ended \(age(watch.endedAt)) ago at revision \(Format.count(watch.revision))"
+            let end = "ended \(age(watch.end)) ago at revision \(Format.count(watch.revision))"
             let text = "\(range(watch.key, watch.rangeEnd))  \(end): \(safe(watch.endReason)). Not watched since"
             lines.append(Detail(topic: "watch", text: text, isTrouble: true))
         }
@@ -111,15 +111,16 @@ package enum ClientText {
         }
         if report.hasMoreLeases { lines.append(Detail(topic: "lease", text: "it had more than are listed here")) }
         for (lock, isHeld) in book.locks.claims(of: program.id) {
-            let state = isHeld ? "holds it" : "has waited for \(age(lock.since))"
+            let state = isHeld ? "holds it" : "has waited for \(age(lock.start))"
             lines.append(Detail(topic: "lock", text: "\(Format.text(lock.name))  \(state)"))
         }
         let open = program.openWatches
-        for watch in open.filter({ $0.behindSince > 0 }) + open.filter({ $0.behindSince == 0 }) {
-            let lag = "\(age(watch.behindSince)) and \(Format.plural(Int64(watch.behindRevisions), "revision")) behind"
+        for watch in open.filter({ $0.lagStart != nil }) + open.filter({ $0.lagStart == nil }) {
+            let revisions = Format.plural(Int64(watch.behindRevisions), "revision")
+            let lag = watch.lagStart.map { ", \(age($0)) and \(revisions) behind" }
             let facts = "on \(name(watch.member)), \(Format.plural(Int64(watch.events), "event"))"
-            let text = "\(range(watch.key, watch.rangeEnd))  \(facts)" + (watch.behindSince > 0 ? ", " + lag : "")
-            lines.append(Detail(topic: "watch", text: text, isTrouble: watch.behindSince > 0))
+            let text = "\(range(watch.key, watch.rangeEnd))  \(facts)" + (lag ?? "")
+            lines.append(Detail(topic: "watch", text: text, isTrouble: lag != nil))
         }
         if report.watchCount > open.count {
             lines.append(Detail(topic: "watch", text: "and \(Format.count(report.watchCount - open.count)) more"))
@@ -137,11 +138,9 @@ package enum ClientText {
         }
     }
 
-    private static func text(of lease: LeaseReport, at now: Int64) -> String {
-        let age = Format.age(milliseconds: (now - lease.renewedAt) / 1_000)
-        var parts = [
-            Format.span(seconds: Int64(lease.ttlSeconds)), "\(lease.renewals > 0 ? "renewed" : "granted") \(age) ago",
-        ]
+    private static func text(of lease: LeaseReport, at now: Moment) -> String {
+        let age = Format.age(now.since(lease.lastRenewal))
+        var parts = [Format.period(lease.ttl), "\(lease.renewals > 0 ? "renewed" : "granted") \(age) ago"]
         if lease.state == .gone { parts.append("gone") }
         let keys = lease.keys.map { Format.text($0.wrappedValue) }.joined(separator: " ")
         return Format.hex(lease.id) + "  " + parts.joined(separator: ", ") + (keys.isEmpty ? "" : ": " + keys)
@@ -157,19 +156,19 @@ package enum ClientText {
         locks += outside.locksRemark.map { [$0] } ?? []
         if locks.isEmpty { locks = [outside.locks == nil ? "reading…" : "No key has the form NAME/LEASE."] }
         let sample = outside.writes
-        let seconds = Double(max(1, sample.spanMilliseconds)) / 1_000
+        let span = TimeSpan.milliseconds(sample.spanMilliseconds)
         var writes = sample.prefixes.map { row in
-            let bytes = Format.bytes(Bounds.count(Double(row.bytes) / seconds))
+            let bytes = Format.bytes(Bounds.count(Double(row.bytes) / max(span, .milliseconds(1)).seconds))
             return
                 "\(safe(row.name))  \(Format.plural(row.puts, "put")), "
                 + "\(Format.plural(row.deletes, "delete")), \(bytes)/s"
         }
         writes += sample.failure.map { [safe($0)] } ?? []
-        if writes.isEmpty { writes = [sample.spanMilliseconds == 0 ? "counting…" : "None."] }
-        let span = sample.spanMilliseconds == 0 ? "" : " in \(Format.age(milliseconds: sample.spanMilliseconds + 500))"
+        if writes.isEmpty { writes = [span == .zero ? "counting…" : "None."] }
+        let during = span == .zero ? "" : " in \(Format.age(span + .milliseconds(500)))"
         return [
             Section(title: "Locks and elections", lines: locks),
-            Section(title: "Writes by prefix" + span + (sample.isEstimate ? ", estimated" : ""), lines: writes),
+            Section(title: "Writes by prefix" + during + (sample.isEstimate ? ", estimated" : ""), lines: writes),
         ]
     }
 

@@ -21,8 +21,8 @@ package struct ClientTrouble: Hashable, Sendable {
     package var program: ProgramSource
     /// From the longest to the shortest.
     package var texts: [String]
-    /// The time in which it began, in microseconds. nil: the speed of the cluster cannot cause it.
-    package var onset: ClosedRange<Int64>?
+    /// The time in which it began. nil: the speed of the cluster cannot cause it.
+    package var onset: ClosedRange<Moment>?
 
     package var text: String { texts[0] }
     /// Its calls do not reach the cluster.
@@ -31,24 +31,26 @@ package struct ClientTrouble: Hashable, Sendable {
 
 extension ClientProgram {
     /// etcd's Go client opens a watch again within this time, also during an election.
-    private static let watchGraceMicroseconds: Int64 = 5_000_000
-    private static let lagMicroseconds: Int64 = 3_000_000
+    private static let watchGrace = TimeSpan.seconds(5)
+    private static let watchLag = TimeSpan.seconds(3)
     /// A lost watch or lease stays in the headline for this long.
-    private static let memoryMicroseconds: Int64 = 600_000_000
+    private static let memory = TimeSpan.minutes(10)
 
-    package func troubles(at now: Int64, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
+    package func troubles(at now: Moment, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
         guard !isObserver else { return [] }
         let outage = absenceTrouble(at: now, in: cluster) ?? failureTrouble(at: now, in: cluster)
         var troubles = outage.map { [$0] } ?? []
         guard report.summedPrograms == 0, isPresent(at: now) else { return troubles }
-        func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String, onset: ClosedRange<Int64>? = nil) {
+        func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String, onset: ClosedRange<Moment>? = nil) {
             let start = "\(label) \(fact)"
             let texts = [start + detail + ".", start + "."]
             troubles.append(ClientTrouble(kind: kind, program: id, texts: texts, onset: onset))
         }
-        func age(_ since: Int64) -> String { Format.age(milliseconds: (now - since) / 1_000) }
+        func age(_ start: Moment) -> String { Format.age(now.since(start)) }
         // A program that has made another call since has found the v3 API.
-        if let call = report.calls.last, call.failure == LedgerConnection.Failure.noV2, now - call.at < 60_000_000 {
+        if let call = report.calls.last, call.failure == LedgerConnection.Failure.noV2,
+            now.since(call.start) < .minutes(1)
+        {
             let remedy = "Switch it to v3, such as with Patroni's etcd3 section."
             let fact = "\(label) calls the v2 API"
             let texts = [
@@ -57,39 +59,41 @@ extension ClientProgram {
             ]
             troubles.append(ClientTrouble(kind: .v2API, program: id, texts: texts, onset: nil))
         }
-        let recent = Self.watchGraceMicroseconds...Self.memoryMicroseconds
-        for watch in lostWatches where recent.contains(now - watch.endedAt) {
+        let recent = Self.watchGrace...Self.memory
+        for watch in lostWatches where recent.contains(now.since(watch.end)) {
             let range = ClientText.range(watch.key, watch.rangeEnd)
             add(
-                .lostWatch, "has not watched \(range) for \(age(watch.endedAt))",
-                ": \(ClientText.safe(watch.endReason))", onset: watch.endedAt...watch.endedAt)
+                .lostWatch, "has not watched \(range) for \(age(watch.end))",
+                ": \(ClientText.safe(watch.endReason))", onset: watch.end...watch.end)
         }
         if let lease = lostLease(at: now) {
-            let ttl = Format.span(seconds: Int64(lease.ttlSeconds))
+            let ttl = Format.period(lease.ttl)
             let keys = lease.keys.first.map { ", with \(Format.text($0.wrappedValue))" } ?? ""
-            let onset = lease.renewedAt...lease.renewedAt + Int64(max(0, min(lease.ttlSeconds, 86_400))) * 1_000_000
+            let onset =
+                lease.lastRenewal...lease.lastRenewal.later(by: lease.ttl.clamped(to: .zero ... .seconds(86_400)))
             if lease.state == .gone {
                 let deleted: String = lease.keys.first.map { "; \(Format.text($0.wrappedValue)) was deleted" } ?? ""
                 add(.lostLease, "lost its lease (TTL \(ttl)) and did not get a new one", deleted, onset: onset)
             } else {
-                add(.lostLease, "has not renewed its lease of \(ttl) for \(age(lease.renewedAt))", keys, onset: onset)
+                add(.lostLease, "has not renewed its lease of \(ttl) for \(age(lease.lastRenewal))", keys, onset: onset)
             }
         }
-        for watch in openWatches where watch.behindSince > 0 && now - watch.behindSince >= Self.lagMicroseconds {
+        for watch in openWatches {
+            guard let start = watch.lagStart, now.since(start) >= Self.watchLag else { continue }
             let range = ClientText.range(watch.key, watch.rangeEnd)
             let count = Format.plural(Int64(watch.behindRevisions), "revision")
-            add(.laggingWatch, "is \(age(watch.behindSince)) behind on \(range)", ": its watch lags by \(count)")
+            add(.laggingWatch, "is \(age(start)) behind on \(range)", ": its watch lags by \(count)")
         }
-        if report.refusedLogins >= 5, now - report.refusedLoginAt < 30_000_000 {
+        if report.refusedLogins >= 5, now.since(report.lastRefusedLogin) < .seconds(30) {
             add(
                 .refusedLogins, "was refused \(Format.count(report.refusedLogins)) logins in a row",
                 ": wrong user or password")
         }
-        for listing in report.listings where listing.count >= 10 && now - listing.lastAt < 10_000_000 {
+        for listing in report.listings where listing.count >= 10 && now.since(listing.lastRead) < .seconds(10) {
             let fact =
                 "has listed \(ClientText.range(listing.key, listing.rangeEnd)) \(Format.count(listing.count)) times"
             add(
-                .relisting, "\(fact) in \(age(listing.since))",
+                .relisting, "\(fact) in \(age(listing.start))",
                 ", \(Format.bytes(listing.bytes)) each. A watch is cheaper")
         }
         return troubles
@@ -97,52 +101,55 @@ extension ClientProgram {
 
     /// A program may just have run out of work. So its silence must be longer, and leaves the headline sooner, unless
     /// the nodes that it used have failed.
-    private func absenceTrouble(at now: Int64, in cluster: ClientSurroundings) -> ClientTrouble? {
+    private func absenceTrouble(at now: Moment, in cluster: ClientSurroundings) -> ClientTrouble? {
         guard !report.hasEnded, let absence = absence(at: now) else { return nil }
-        let usual = rhythm.usualPause ?? 0
-        let isExplained = cluster.hasFailedNode(of: self, by: absence.time.lowerBound + 2 * usual + 5_000_000)
-        let idle = max(5_000_000, 4 * usual)
-        let shortest = isExplained || absence.hasLostConnection ? 1_000_000 : idle
-        let longest = isExplained ? Self.memoryMicroseconds : shortest + 60_000_000
+        let usual = rhythm.usualPause ?? .zero
+        let start = absence.time.lowerBound
+        let isExplained = cluster.hasFailedNode(of: self, by: start.later(by: usual * 2 + .seconds(5)))
+        let idle = max(.seconds(5), usual * 4)
+        let shortest = isExplained || absence.hasLostConnection ? .seconds(1) : idle
+        let longest = isExplained ? Self.memory : shortest + .minutes(1)
         // Many programs read for some seconds when they start, and only watch afterwards.
-        let hasHabit = isPresent(at: now) && rhythm.ageMicroseconds >= 10_000_000
+        let hasHabit = isPresent(at: now) && rhythm.age >= .seconds(10)
         guard isExplained || absence.hasLostConnection || hasHabit,
-            absence.microseconds >= shortest, absence.microseconds <= longest
+            absence.length >= shortest, absence.length <= longest
         else { return nil }
         let kind: ClientTrouble.Kind = absence.hasLostConnection ? .lostConnection : .silent
-        let onset = absence.time.lowerBound...absence.time.lowerBound + 2 * usual + 1_000_000
+        let onset = start...start.later(by: usual * 2 + .seconds(1))
         return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster), onset: onset)
     }
 
     /// Its calls still go to a node that has failed, and wait or fail there.
-    private func failureTrouble(at now: Int64, in cluster: ClientSurroundings) -> ClientTrouble? {
+    private func failureTrouble(at now: Moment, in cluster: ClientSurroundings) -> ClientTrouble? {
         guard isPresent(at: now), cluster.hasFailedNode(of: self, by: now) else { return nil }
-        let failed = report.failedCalls.filter { now - $0.end < 5_000_000 && cluster.failures[$0.member] != nil }
+        let start = now.earlier(by: .seconds(5))
+        let failed = report.failedCalls.filter { $0.end > start && cluster.failures[$0.member] != nil }
         let fact: String
         // The failure itself ends the calls that are open, so one moment of failures is not a trouble.
-        if let last = failed.last, failed.count > 1 && last.end - failed[0].end > 500_000,
+        if let last = failed.last, failed.count > 1 && last.end.since(failed[0].end) > .milliseconds(500),
             let name = cluster.names[last.member], let state = cluster.failures[last.member]
         {
             fact = "Calls of \(label) still go to \(name), which \(state), and fail."
-        } else if report.waitingSince > 0, now - report.waitingSince >= 1_000_000 {
-            fact = "A call of \(label) has waited \(Format.age(milliseconds: (now - report.waitingSince) / 1_000))."
+        } else if let wait = report.waitStart.map(now.since), wait >= .seconds(1) {
+            fact = "A call of \(label) has waited \(Format.age(wait))."
         } else {
             return nil
         }
         let advised = cluster.advice(for: self).map { ["\(fact) \($0.remedy)"] } ?? []
-        return ClientTrouble(kind: .failing, program: id, texts: advised + [fact], onset: now - 5_000_000...now)
+        return ClientTrouble(kind: .failing, program: id, texts: advised + [fact], onset: start...now)
     }
 
     /// A lease that it kept alive, and that no later one has replaced, with keys if it had some. A lease that the
     /// program never tried to renew only limits the life of a key.
-    func lostLease(at now: Int64) -> LeaseReport? {
+    func lostLease(at now: Moment) -> LeaseReport? {
         let hasRenewedLostLease = report.failures.contains { $0.message == LedgerConnection.Failure.leaseGone }
         return report.leases.last { lease in
-            let isLost = lease.state == .gone || lease.state == .granted && lease.isOverdue(at: now - 1_000_000)
+            let isLost =
+                lease.state == .gone || lease.state == .granted && lease.isOverdue(at: now.earlier(by: .seconds(1)))
             let isKept = lease.renewals > 0 || lease.state == .gone && hasRenewedLostLease
-            guard isLost, isKept, now - lease.renewedAt < Self.memoryMicroseconds else { return false }
+            guard isLost, isKept, now.since(lease.lastRenewal) < Self.memory else { return false }
             return !report.leases.contains { other in
-                other.grantedAt > lease.renewedAt && other.id != lease.id
+                other.start > lease.lastRenewal && other.id != lease.id
                     && (other.renewals > 0 || !other.isOverdue(at: now))
                     && (lease.keys.isEmpty || !other.keys.isEmpty)
             }
@@ -152,7 +159,7 @@ extension ClientProgram {
 
 extension ClientBook {
     /// The worst first.
-    package func troubles(at now: Int64, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
+    package func troubles(at now: Moment, in cluster: ClientSurroundings = ClientSurroundings()) -> [ClientTrouble] {
         let all = programs.flatMap { $0.troubles(at: now, in: cluster) }
         return all.isEmpty ? [] : ClientTrouble.Kind.allCases.flatMap { kind in all.filter { $0.kind == kind } }
     }

@@ -6,20 +6,16 @@ import QuarterdeckModel
 package struct LockClaim: Sendable {
     package let program: ProgramSource
     package let lock: LockReport
-    let lease: LeaseReport?
     fileprivate let process: Int
     fileprivate let name: String
     /// Its lease is renewed in time, as far as the ledgers show.
     fileprivate let isAlive: Bool
-
     /// The earliest time at which its lease can have expired.
-    fileprivate var expiry: Int64? {
-        lease.map { $0.renewedAt + Int64($0.ttlSeconds.clamped(to: 0...1 << 31)) * 1_000_000 }
-    }
+    fileprivate let expiry: Moment?
 
     fileprivate func isBefore(_ other: LockClaim) -> Bool {
         let areQueued = lock.state == .queued && other.lock.state == .queued
-        return areQueued ? lock.revision < other.lock.revision : lock.since < other.lock.since
+        return areQueued ? lock.revision < other.lock.revision : lock.start < other.lock.start
     }
 }
 
@@ -38,29 +34,29 @@ package struct LockTakeover: Hashable, Sendable {
     /// Counts the takeovers of a session.
     package let number: Int
     package let lock: Key
-    package let at: Int64
+    package let at: Moment
     let from: String
     let to: String
     /// The time from the end of the old holder's key to the new holder's start.
-    let gapMicroseconds: Int64
+    let gap: TimeSpan
     /// No watch has shown the end of the key, so the gap begins at the earliest time of its expiry.
     let isGapBound: Bool
     let hasExpired: Bool
 
     /// From the longest to the shortest.
     package var texts: [String] {
-        let length = (isGapBound ? "at most " : "") + Format.span(milliseconds: gapMicroseconds / 1_000)
-        let gap = gapMicroseconds < 1_000 ? "it was next in line." : "no holder for \(length)."
+        let length = (isGapBound ? "at most " : "") + Format.span(gap)
+        let ending = gap < .milliseconds(1) ? "it was next in line." : "no holder for \(length)."
         let cause = hasExpired ? ", whose lease had expired" : ""
         // Replicas differ only in their process IDs.
         let brief =
             from.split(separator: " ").dropLast() == to.split(separator: " ").dropLast()
             ? from.split(separator: " ").last : nil
         return [
-            "\(to) took \(Format.text(lock)) from \(from)\(cause); \(gap)",
-            "\(to) took \(Format.text(lock)) from \(from); \(gap)",
-            "\(to) took over from \(from)\(cause); \(gap)", "\(to) took over from \(from); \(gap)",
-            "\(to) took over from \(brief ?? from[...]); \(gap)", "\(to) took over from \(from).",
+            "\(to) took \(Format.text(lock)) from \(from)\(cause); \(ending)",
+            "\(to) took \(Format.text(lock)) from \(from); \(ending)",
+            "\(to) took over from \(from)\(cause); \(ending)", "\(to) took over from \(from); \(ending)",
+            "\(to) took over from \(brief ?? from[...]); \(ending)", "\(to) took over from \(from).",
         ]
     }
 }
@@ -73,13 +69,13 @@ package struct LockBook: Sendable {
     }
 
     /// A lock that is released sooner guards one piece of work, and does not choose a leader.
-    private static let leadershipMicroseconds: Int64 = 5_000_000
+    private static let leadershipTime = TimeSpan.seconds(5)
 
     /// By name.
     package private(set) var records: [LockRecord] = []
     /// Oldest first.
     package private(set) var takeovers: [LockTakeover] = []
-    private var lastHolders: [Key: (claim: LockClaim, since: Int64)] = [:]
+    private var lastHolders: [Key: (claim: LockClaim, since: Moment)] = [:]
 
     /// The locks that a program holds or waits for.
     package func claims(of program: ProgramSource) -> [(lock: LockReport, isHeld: Bool)] {
@@ -99,12 +95,12 @@ package struct LockBook: Sendable {
     }
 
     /// - Parameter now: the time of the newest report.
-    mutating func update(_ programs: [ClientProgram], releases: [LockRelease], at now: Int64) {
+    mutating func update(_ programs: [ClientProgram], releases: [LockRelease], at now: Moment) {
         guard !lastHolders.isEmpty || !records.isEmpty || programs.contains(where: { !$0.report.locks.isEmpty }) else {
             return
         }
         let leases = Dictionary(programs.flatMap(\.report.leases).map { ($0.id, $0) }) {
-            $0.renewedAt < $1.renewedAt ? $1 : $0
+            $0.lastRenewal < $1.lastRenewal ? $1 : $0
         }
         let claims = programs.flatMap { program in
             program.report.locks.filter { Self.release(of: $0, in: releases) == nil }.compactMap {
@@ -121,20 +117,21 @@ package struct LockBook: Sendable {
     }
 
     /// nil: a single key whose lease is not renewed only lives for a time.
-    private func claim(_ lock: LockReport, of program: ClientProgram, lease: LeaseReport?, at now: Int64) -> LockClaim?
+    private func claim(_ lock: LockReport, of program: ClientProgram, lease: LeaseReport?, at now: Moment) -> LockClaim?
     {
         let isLock = lease?.renewals ?? 0 > 0 || LockKey.isNamedAsLock(lock.key.bytes) || lastHolders[lock.name] != nil
         guard !lock.isSingleKey || isLock else { return nil }
         return LockClaim(
-            program: program.id, lock: lock, lease: lease, process: program.report.identity.process, name: program.name,
-            isAlive: lease.map { $0.state == .granted && !$0.isOverdue(at: now) } ?? program.isPresent(at: now))
+            program: program.id, lock: lock, process: program.report.identity.process, name: program.name,
+            isAlive: lease.map { $0.state == .granted && !$0.isOverdue(at: now) } ?? program.isPresent(at: now),
+            expiry: lease?.expiry)
     }
 
     private static func release(of lock: LockReport, in releases: [LockRelease]) -> LockRelease? {
         releases.first { release in
             let hasRevisions = release.revision > 0 && lock.revision > 0
             return release.key == lock.key
-                && (hasRevisions ? release.revision > lock.revision : release.at > lock.since)
+                && (hasRevisions ? release.revision > lock.revision : release.time > lock.start)
         }
     }
 
@@ -147,7 +144,9 @@ package struct LockBook: Sendable {
         record.holder = first?.lock.state == .waits ? nil : first
         record.waiters = all.filter { $0.isAlive && $0.lock.state != .holds && $0.lock != record.holder?.lock }
         guard let holder = record.holder else { return record }
-        record.isProven = current.prefix { $0.lock != holder.lock }.allSatisfy { $0.expiry ?? 0 < holder.lock.since }
+        record.isProven = current.prefix { $0.lock != holder.lock }.allSatisfy {
+            $0.expiry ?? .epoch < holder.lock.start
+        }
         return record
     }
 
@@ -157,20 +156,20 @@ package struct LockBook: Sendable {
         let name = holder.lock.name
         guard let (last, heldSince) = lastHolders[name], last.program != holder.program else {
             let isSame = lastHolders[name]?.claim.lock == holder.lock
-            return lastHolders[name] = (holder, (isSame ? lastHolders[name]?.since : nil) ?? holder.lock.since)
+            return lastHolders[name] = (holder, (isSame ? lastHolders[name]?.since : nil) ?? holder.lock.start)
         }
-        let expiry = last.with(lease: leases[last.lock.lease]).expiry
+        let expiry = leases[last.lock.lease]?.expiry ?? last.expiry
         // A call that replaces the key after its expiry does not show when the key ended. Only an event does.
         let release = Self.release(of: last.lock, in: releases).flatMap {
-            $0.revision > 0 || $0.at < expiry ?? .max ? $0 : nil
+            $0.revision > 0 || $0.time < expiry ?? .distantFuture ? $0 : nil
         }
         // A contender in a queue has the lock as soon as the key before it is gone.
         let isWaiting = holder.lock.state == .queued
-        let end = release?.at ?? (isWaiting ? expiry : expiry.map { min($0, holder.lock.since) }) ?? holder.lock.since
-        let start = max(holder.lock.since, isWaiting ? end : 0)
+        let end = release?.time ?? (isWaiting ? expiry : expiry.map { min($0, holder.lock.start) }) ?? holder.lock.start
+        let start = isWaiting ? max(holder.lock.start, end) : holder.lock.start
         lastHolders[name] = (holder, start)
-        let hasExpired = expiry.map { $0 - 200_000 <= end } ?? false
-        guard hasExpired || end - heldSince >= Self.leadershipMicroseconds else { return }
+        let hasExpired = expiry.map { $0.since(end) <= .milliseconds(200) } ?? false
+        guard hasExpired || end.since(heldSince) >= Self.leadershipTime else { return }
         func label(_ claim: LockClaim) -> String {
             // The old holder may have ended, so that the new one is the only one of its name.
             if last.name == holder.name, claim.process != 0 { return "\(claim.name) \(claim.process)" }
@@ -179,14 +178,12 @@ package struct LockBook: Sendable {
         takeovers.append(
             LockTakeover(
                 number: (takeovers.last?.number ?? 0) + 1, lock: name, at: start, from: label(last), to: label(holder),
-                gapMicroseconds: max(0, start - end), isGapBound: release == nil && start > end, hasExpired: hasExpired)
+                gap: max(.zero, start.since(end)), isGapBound: release == nil && start > end, hasExpired: hasExpired)
         )
         if takeovers.count > Limit.takeovers { takeovers.removeFirst() }
     }
 }
 
-extension LockClaim {
-    fileprivate func with(lease newer: LeaseReport?) -> LockClaim {
-        LockClaim(program: program, lock: lock, lease: newer ?? lease, process: process, name: name, isAlive: isAlive)
-    }
+extension LeaseReport {
+    fileprivate var expiry: Moment { lastRenewal.later(by: max(.zero, ttl)) }
 }

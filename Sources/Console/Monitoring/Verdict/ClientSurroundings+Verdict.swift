@@ -5,7 +5,7 @@ extension ClientSurroundings {
         self.init()
         for member in verdict.members {
             names[member.id] = member.name
-            starts[member.id] = member.since?.microseconds
+            starts[member.id] = member.since
             failures[member.id] =
                 switch member.state {
                 case .down: "is down"

@@ -137,7 +137,7 @@ extension Model {
         let fresh = clients.locks.takeovers.filter { $0.number > known }.map { takeover in
             // The session numbers its own events from 1.
             let id = 1 << 62 + UInt64(takeover.number)
-            return ClusterEvent(id: id, at: Moment(microseconds: takeover.at), kind: .note(takeover.texts[0], isBad: false))
+            return ClusterEvent(id: id, at: takeover.at, kind: .note(takeover.texts[0], isBad: false))
         }
         if !fresh.isEmpty { receive(fresh) }
     }

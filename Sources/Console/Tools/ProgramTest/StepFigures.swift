@@ -12,8 +12,8 @@ package struct StepFigures: Codable, Sendable {
 
         init(_ figures: CallFigures) {
             (answered, failed) = (figures.answered, figures.failed)
-            seconds = Double(figures.spanMicroseconds) / 1e6
-            longestWaitSeconds = Double(figures.longestWaitMicroseconds) / 1e6
+            seconds = figures.span.seconds
+            longestWaitSeconds = figures.longestWait.seconds
         }
     }
 
@@ -60,10 +60,10 @@ struct Measurement {
     }
 
     private var rows: [Row] = []
-    private var calls = CallFigures(spanMicroseconds: 0)
-    private var runs = CallFigures(spanMicroseconds: 0)
+    private var calls = CallFigures(span: .zero)
+    private var runs = CallFigures(span: .zero)
     /// The answered calls that belong to the baseline.
-    private var regular = CallFigures(spanMicroseconds: 0)
+    private var regular = CallFigures(span: .zero)
     /// The sum of their waits, and of the times of the runs.
     private var waited: (calls: Milliseconds, runs: Milliseconds) = (0, 0)
     /// The age of the oldest call that has no answer yet.
@@ -113,7 +113,7 @@ struct Measurement {
     func pace(against before: Measurement, usualRate: Double) -> Pace {
         let isNearer = abs(before.regular.rate - regular.rate) < abs(usualRate - regular.rate)
         let earlier = before.regular.answered >= 5 && isNearer ? before.regular.rate : usualRate
-        let due = earlier * Double(regular.spanMicroseconds) / 1e6
+        let due = earlier * Double(regular.span.microseconds) / 1e6
         guard regular.answered >= 2 || due >= 3 else { return Pace() }
         let rate = StepFigures.text(ofRate: regular.rate, "call")
         let then = StepFigures.text(ofRate: earlier)
@@ -136,7 +136,7 @@ struct Measurement {
         func text(_ noun: String, _ now: (sum: Milliseconds, count: Int), _ then: (sum: Milliseconds, count: Int))
             -> String?
         {
-            guard now.count > 0, then.count > 0, now.sum * 5_000 >= regular.spanMicroseconds else { return nil }
+            guard now.count > 0, then.count > 0, now.sum * 5 >= regular.span.milliseconds else { return nil }
             let (mean, usual) = (now.sum / Milliseconds(now.count), then.sum / Milliseconds(then.count))
             guard 2 * mean >= 3 * usual else { return nil }
             let times = "\(Format.span(milliseconds: mean)) (before: \(Format.span(milliseconds: usual)))"
@@ -149,34 +149,32 @@ struct Measurement {
     /// `; 2 of 80 calls failed, longest wait 2,003 ms`, and the same for the drive.
     /// - Parameter namingNone: also say that no call failed.
     func losses(namingNone: Bool) -> String {
-        func text(_ figures: CallFigures, _ noun: String, _ suffix: String, wait: Milliseconds) -> String {
+        func text(_ figures: CallFigures, _ noun: String, _ suffix: String, wait: TimeSpan) -> String {
             guard figures.calls > 0 else { return "" }
             let share = "\(Format.count(figures.failed)) of \(Format.plural(Int64(figures.calls), noun))"
-            let wait = Format.span(milliseconds: wait)
+            let wait = Format.span(wait)
             return "; \(figures.failed > 0 ? share : "no " + noun)\(suffix) failed, longest wait \(wait)"
         }
         // Calls that have not reached the cluster are not in the figures, and a failed run may have had some.
         let hasCalls = calls.failed > 0 || namingNone && runs.failed == 0
-        return (hasCalls ? text(calls, "call", "", wait: max(calls.longestWait, openWait)) : "")
+        return (hasCalls ? text(calls, "call", "", wait: max(calls.longestWait, .milliseconds(openWait))) : "")
             + text(runs, "run", " of --drive", wait: runs.longestWait)
     }
 }
 
 extension CallFigures {
     init(_ calls: some Sequence<TracedCall>, span: Milliseconds) {
-        self.init(spanMicroseconds: span * 1_000)
+        self.init(span: .milliseconds(span))
         for call in calls { add(hasFailed: !call.hasSucceeded, wait: call.blocks ? 0 : call.wait) }
     }
 
     init(_ runs: some Sequence<DriveRun>, span: Milliseconds) {
-        self.init(spanMicroseconds: span * 1_000)
+        self.init(span: .milliseconds(span))
         for run in runs { if let ended = run.ended { add(hasFailed: run.failure != nil, wait: ended - run.began) } }
     }
 
     private mutating func add(hasFailed: Bool, wait: Milliseconds) {
         if hasFailed { failed += 1 } else { answered += 1 }
-        longestWaitMicroseconds = max(longestWaitMicroseconds, wait * 1_000)
+        longestWait = max(longestWait, .milliseconds(wait))
     }
-
-    var longestWait: Milliseconds { longestWaitMicroseconds / 1_000 }
 }

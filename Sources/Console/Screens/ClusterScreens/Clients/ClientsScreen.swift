@@ -41,14 +41,13 @@ struct ClientsScreen: Screen {
 
     /// Trouble comes first, and the console last. Within a group the largest figure comes first.
     private func rank(of program: ClientProgram) -> (group: Int, figure: Double) {
-        let time = now.microseconds
         if program.report.isConsole { return (3, 0) }
         return switch state.order {
-        case .arrival: (!troubles(of: program).isEmpty ? 0 : program.isPresent(at: time) ? 1 : 2, 0)
-        case .calls: (0, program.rate(at: time, \.calls))
+        case .arrival: (!troubles(of: program).isEmpty ? 0 : program.isPresent(at: now) ? 1 : 2, 0)
+        case .calls: (0, program.rate(at: now, \.calls))
         case .failures: (0, Double(program.report.failedCount))
-        case .latency: (0, Double(program.latencyMicroseconds(0.99) ?? 0))
-        case .bytes: (0, program.rate(at: time) { $0.sentBytes + $0.receivedBytes })
+        case .latency: (0, program.latency(0.99)?.seconds ?? 0)
+        case .bytes: (0, program.rate(at: now) { $0.sentBytes + $0.receivedBytes })
         }
     }
 

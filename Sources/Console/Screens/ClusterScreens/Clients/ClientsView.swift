@@ -31,7 +31,7 @@ extension ClientsScreen {
             return Sentence(
                 .neutral, replay == nil ? "Reading client statistics." : "No program is recorded so far.")
         }
-        let present = clients.userPrograms.filter { $0.isPresent(at: now.microseconds) }
+        let present = clients.userPrograms.filter { $0.isPresent(at: now) }
         guard let busiest = present.max(by: { callRate($0) < callRate($1) }) else {
             let offer = shopOffer.map { Sentence.Line(tone: .neutral, texts: [$0.map(\.text).joined() + "."]) }
             return Sentence(
@@ -41,7 +41,7 @@ extension ClientsScreen {
         let subject = present.count == 1 ? "\(busiest.name) makes" : "\(Format.count(present.count)) programs make"
         let fact = "\(subject) \(rate) \(rate == "1" ? "call" : "calls") a second."
         let failed = present.reduce(0) {
-            $0 + $1.series(60, at: now.microseconds + 1_000_000, \.failed).reduce(0) { $0 + ($1 ?? 0) }
+            $0 + $1.series(60, at: now.later(by: .seconds(1)), \.failed).reduce(0) { $0 + ($1 ?? 0) }
         }
         let failures = failed == 0 ? "None" : Format.count(failed)
         let whole = "\(fact) \(failures) failed at a node in the last minute."
@@ -50,20 +50,19 @@ extension ClientsScreen {
 
     /// The longest absence of the last minute. The calls that failed in it are in no count.
     private var pastAbsence: Sentence.Line? {
-        let time = now.microseconds
         let all = clients.userPrograms.flatMap { program in
-            program.absences(at: time).filter { $0.isOver && time - $0.time.upperBound < 60_000_000 }
-                .filter { $0.microseconds >= ($0.hasLostConnection ? 1_000_000 : 3_000_000) }.map { (program, $0) }
+            program.absences(at: now).filter { $0.isOver && now.since($0.time.upperBound) < .minutes(1) }
+                .filter { $0.length >= .seconds($0.hasLostConnection ? 1 : 3) }.map { (program, $0) }
         }
-        guard let (program, absence) = all.max(by: { $0.1.microseconds < $1.1.microseconds }) else { return nil }
+        guard let (program, absence) = all.max(by: { $0.1.length < $1.1.length }) else { return nil }
         return Sentence.Line(tone: .neutral, texts: program.sentences(about: absence, in: clientSurroundings))
     }
 
     func troubles(of program: ClientProgram) -> [ClientTrouble] {
-        world.lag.isCatchingUp(at: now) ? [] : program.troubles(at: now.microseconds, in: clientSurroundings)
+        world.lag.isCatchingUp(at: now) ? [] : program.troubles(at: now, in: clientSurroundings)
     }
 
-    private func callRate(_ program: ClientProgram) -> Double { program.rate(at: now.microseconds, \.calls) }
+    private func callRate(_ program: ClientProgram) -> Double { program.rate(at: now, \.calls) }
 
     // MARK: Layout
 
@@ -110,13 +109,12 @@ extension ClientsScreen {
     }
 
     private func columns(for rows: [ClientProgram], in rect: Rect) -> [Column<ClientProgram>] {
-        let time = now.microseconds
         func slot(_ program: ClientProgram) -> Slot {
-            program.report.isConsole || !program.isPresent(at: time) ? .dim : .text
+            program.report.isConsole || !program.isPresent(at: now) ? .dim : .text
         }
         func bytes(_ figure: @escaping (SecondCount) -> Int) -> (ClientProgram) -> TableCell {
             { program in
-                let rate = Bounds.count(program.rate(at: time, figure))
+                let rate = Bounds.count(program.rate(at: now, figure))
                 return rate == 0 ? .empty : .text(Format.bytes(rate), slot(program))
             }
         }
@@ -136,13 +134,13 @@ extension ClientsScreen {
                 )
             },
             Column("P99", 9, .right, rank: 2) {
-                .text($0.latencyMicroseconds(0.99).map { Format.milliseconds($0) + " ms" }, slot($0))
+                .text($0.latency(0.99).map { Format.milliseconds(Int($0.microseconds)) + " ms" }, slot($0))
             },
             Column("READ B/S", 8, .right, rank: 6, bytes(\.sentBytes)),
             Column("SENT B/S", 8, .right, rank: 9, bytes(\.receivedBytes)),
             Column("WATCHES", 9, .right, rank: 3) { watches(of: $0, slot($0)) },
             Column("LEASES", 6, .right, rank: 4) { program in
-                let count = program.liveLeases(at: time).count
+                let count = program.liveLeases(at: now).count
                 return count == 0
                     ? .empty : .text("\(count)" + (program.report.hasMoreLeases ? "+" : ""), slot(program))
             },
@@ -164,7 +162,7 @@ extension ClientsScreen {
     /// The marks of trouble and faults stay when the name is cut.
     private func nameSpans(of program: ClientProgram, width: Int) -> [Span] {
         let report = program.report
-        let isPresent = program.isPresent(at: now.microseconds)
+        let isPresent = program.isPresent(at: now)
         var marks: [Span] = []
         if !troubles(of: program).isEmpty { marks.append(Span(" !", .warn, .bold)) }
         if !faults(of: program).isEmpty { marks.append(Span(" ▲", .warn, .bold)) }
@@ -188,7 +186,7 @@ extension ClientsScreen {
         guard !program.report.isConsole else { return }
         let step = 60 / min(60, max(1, rect.columns))
         // Whole groups of seconds, so that the curve does not flicker.
-        let end = now.microseconds / Int64(step * 1_000_000) * Int64(step * 1_000_000)
+        let end = now.earlier(by: .seconds(now.second % Int64(step)))
         let values = program.series(60, at: end, \.calls)
         let cells = stride(from: 0, to: 60, by: step).map { values[$0..<min(60, $0 + step)].compactMap(\.self).max() }
         let top = ChartScale.top(of: cells, atLeast: 4)
@@ -199,9 +197,9 @@ extension ClientsScreen {
 
     private func watches(of program: ClientProgram, _ slot: Slot) -> TableCell {
         let open = program.report.watchCount
-        let lost = program.isPresent(at: now.microseconds) && !program.report.isConsole ? program.lostWatches.count : 0
+        let lost = program.isPresent(at: now) && !program.report.isConsole ? program.lostWatches.count : 0
         if lost > 0 { return .text("! \(Format.short(open)) of \(Format.short(open + lost))", .warn) }
-        if program.openWatches.contains(where: { $0.behindSince > 0 }) { return .text("! behind", .warn) }
+        if program.openWatches.contains(where: { $0.lagStart != nil }) { return .text("! behind", .warn) }
         return open == 0 ? .empty : .text(Format.count(open), slot)
     }
 
@@ -218,7 +216,7 @@ extension ClientsScreen {
     private func factLines(width: Int) -> [[Span]] {
         if isOutside { return outsideLines(width: width) }
         guard let program = selected else { return [] }
-        var details = ClientText.details(of: program, in: clients, at: now.microseconds, name: name(of:))
+        var details = ClientText.details(of: program, in: clients, at: now, name: name(of:))
         details =
             faults(of: program).map { ClientText.Detail(topic: "fault", text: faultLine($0.fault), isTrouble: true) }
             + troubles(of: program).filter(\.isAbsence)
@@ -238,7 +236,7 @@ extension ClientsScreen {
     private func drawFacts(_ canvas: inout Canvas, _ rect: Rect) {
         let title = isOutside ? "Clients, from outside" : selected?.label ?? "Program"
         let room = rect.columns - title.cellWidth - 12
-        let origin = selected.map { ClientText.origin(of: $0, at: now.microseconds) } ?? ""
+        let origin = selected.map { ClientText.origin(of: $0, at: now) } ?? ""
         let table = Table(factLines, [Column<[Span]>("", 10, rank: 0, isFlexible: true) { .spans($0) }])
         drawList(
             &canvas, rect, .programFacts, title: [Span(title, .title, .bold)],
@@ -256,7 +254,7 @@ extension ClientsScreen {
         let longest = calls.map { keyText(of: $0).cellWidth }.max() ?? 0
         let operations = calls.map { ClientText.safe($0.operation).cellWidth }.max() ?? 0
         let columns: [Column<CallRecord>] = [
-            Column("", 12, rank: 2) { .text(Format.stamp(Moment(microseconds: $0.at), zone: zone), .faint) },
+            Column("", 12, rank: 2) { .text(Format.stamp($0.start, zone: zone), .faint) },
             Column("", min(14, operations + 1), rank: 0) { .text(ClientText.safe($0.operation)) },
             Column("", longest.clamped(to: 8...(rect.columns >= 100 ? rect.columns / 4 : 14)), rank: 0) {
                 .tail(keyText(of: $0), .ink(.text))

@@ -18,15 +18,15 @@ struct ProgramEffects: Sendable {
     /// A program's lane.
     struct Track: Sendable {
         var impact: ClientImpact
-        var presence: ClosedRange<Int64>
-        var waits: [ClosedRange<Int64>]
+        var presence: ClosedRange<Moment>
+        var waits: [ClosedRange<Moment>]
         var absences: [ClientAbsence]
-        var failures: [Int64]
+        var failures: [Moment]
     }
 
     var basis: Basis?
     /// The time at which they were derived. A span that ends then has not ended.
-    var at: Int64 = 0
+    var at = Moment.epoch
     /// Of the election that is shown, the worst first.
     var impacts: [ClientImpact] = []
     /// Of the selected election, or else of the last minute. The worst first.
@@ -39,9 +39,9 @@ struct ProgramEffects: Sendable {
 
 extension ElectionsScreen {
     /// A call that begins this long after the first commit of the new leader is not part of the election.
-    private static let aftermathMicroseconds: Int64 = 1_000_000
+    private static let aftermath = TimeSpan.seconds(1)
     /// Reports about an election may still arrive for this long.
-    private static let lateReportMicroseconds: Int64 = 30_000_000
+    private static let lateReportTime = TimeSpan.seconds(30)
 
     mutating func settleEffects() {
         let election = shown
@@ -49,15 +49,17 @@ extension ElectionsScreen {
             generation: world.clients.generation, second: world.now.second,
             election: election.map { [Int64($0.number), $0.lostAt, $0.end] } ?? [], isSelected: state.selection != nil)
         guard basis != state.effects.basis else { return }
-        let time = world.now.microseconds
+        let time = world.now
         let programs = world.clients.programs.filter { !$0.isObserver && $0.report.summedPrograms == 0 }
         var effects = ProgramEffects(basis: basis, at: time)
         effects.nameWidth = programs.map(\.label.cellWidth).max() ?? 0
         effects.impacts = election.map { impacts(of: $0, on: programs) } ?? []
-        let lanes = basis.isSelected ? effects.impacts : impacts(on: programs, during: time - 60_000_000...time)
+        let lanes =
+            basis.isSelected ? effects.impacts : impacts(on: programs, during: time.earlier(by: .minutes(1))...time)
         effects.tracks = lanes.map { Self.track(of: $0, at: time) }
         for other in programs.isEmpty ? [] : world.elections.listed {
-            if time - other.end > Self.lateReportMicroseconds, let known = state.effects.failedCounts[other.number] {
+            let age = time.since(Moment(microseconds: other.end))
+            if age > Self.lateReportTime, let known = state.effects.failedCounts[other.number] {
                 effects.failedCounts.updateValue(known, forKey: other.number)
                 continue
             }
@@ -70,27 +72,29 @@ extension ElectionsScreen {
 
     private func impacts(of election: Election, on programs: [ClientProgram]) -> [ClientImpact] {
         guard election.cause != .firstLeader else { return [] }
-        let time = world.now.microseconds
-        let end = election.electedAt == nil ? time : election.end + Self.aftermathMicroseconds
-        let recovery = election.committedAt ?? election.electedAt ?? time
-        let start = min(election.record.lostAfter ?? .max, election.lostAt) - 50_000
-        return impacts(on: programs, during: start...max(election.lostAt, end), recovery: recovery)
+        let time = world.now
+        let lostAt = Moment(microseconds: election.lostAt)
+        let end = election.electedAt == nil ? time : Moment(microseconds: election.end).later(by: Self.aftermath)
+        let recovery = (election.committedAt ?? election.electedAt).map(Moment.init(microseconds:)) ?? time
+        let lostAfter = election.record.lostAfter.map(Moment.init(microseconds:)) ?? lostAt
+        let start = min(lostAfter, lostAt).earlier(by: .milliseconds(50))
+        return impacts(on: programs, during: start...max(lostAt, end), recovery: recovery)
     }
 
-    private func impacts(on programs: [ClientProgram], during window: ClosedRange<Int64>, recovery: Int64? = nil)
+    private func impacts(on programs: [ClientProgram], during window: ClosedRange<Moment>, recovery: Moment? = nil)
         -> [ClientImpact]
     {
-        let time = world.now.microseconds
+        let time = world.now
         return programs.filter { $0.existed(during: window, now: time) }
             .map { ClientImpact($0, during: window, recovery: recovery, now: time) }
             .sorted { $0.severity > $1.severity }
     }
 
-    private static func track(of impact: ClientImpact, at time: Int64) -> ProgramEffects.Track {
+    private static func track(of impact: ClientImpact, at time: Moment) -> ProgramEffects.Track {
         let program = impact.program
-        let last = program.isPresent(at: time) ? time : program.report.lastAt
+        let last = program.isPresent(at: time) ? time : program.report.lastSeen
         return ProgramEffects.Track(
-            impact: impact, presence: program.report.firstAt...max(last, program.report.firstAt),
+            impact: impact, presence: program.report.firstSeen...max(last, program.report.firstSeen),
             waits: program.waits(at: time),
             absences: program.absences(at: time).filter { $0.isOver || $0 == impact.absence },
             failures: program.report.failedCalls.map(\.end))

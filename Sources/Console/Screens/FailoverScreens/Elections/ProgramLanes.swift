@@ -34,11 +34,13 @@ extension ElectionsScreen {
 
     /// A lane of several programs shows the worst sign of each moment.
     func drawLane(of lane: ProgramLane, _ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
-        let (derivedAt, time) = (state.effects.at, world.now.microseconds)
-        let (start, end) = (axis.start, axis.end)
-        func fill(_ from: Int64, _ to: Int64, _ glyph: Unicode.Scalar, _ slot: Slot) {
+        let derivedAt = state.effects.at
+        let start = Moment(microseconds: axis.start)
+        let end = Moment(microseconds: axis.end)
+        func fill(_ from: Moment, _ to: Moment, _ glyph: Unicode.Scalar, _ slot: Slot) {
+            let last = to >= derivedAt ? max(to, world.now) : to
             guard from < end, to >= start || to >= derivedAt,
-                let columns = axis.columns(from: from, to: to >= derivedAt ? max(to, time) : to)
+                let columns = axis.columns(from: from.microseconds, to: last.microseconds)
             else { return }
             canvas.fill(Rect(column: columns.lowerBound, row: row, columns: columns.count, rows: 1), glyph, .ink(slot))
         }
@@ -46,8 +48,9 @@ extension ElectionsScreen {
         let waits = lane.tracks.flatMap(\.waits).filter { $0.upperBound >= min(start, derivedAt) }
         for wait in waits where wait.upperBound < derivedAt { fill(wait.upperBound, wait.upperBound, "●", .ok) }
         // The answer to one program does not interrupt the wait of another.
-        for wait in waits where axis.column(of: wait.lowerBound) != axis.column(of: wait.upperBound) || wait.upperBound >= min(end, derivedAt) {
-            fill(wait.lowerBound, wait.upperBound, "╌", .warn)
+        for wait in waits {
+            let isWide = axis.column(of: wait.lowerBound.microseconds) != axis.column(of: wait.upperBound.microseconds)
+            if isWide || wait.upperBound >= min(end, derivedAt) { fill(wait.lowerBound, wait.upperBound, "╌", .warn) }
         }
         // In the live timeline no text names the absent program, so a shared lane would accuse all of them.
         let showsAbsences = lane.tracks.count == 1 || state.selection != nil
@@ -55,7 +58,7 @@ extension ElectionsScreen {
             fill(absence.time.lowerBound, absence.time.upperBound, "?", absence.hasLostConnection ? .bad : .warn)
         }
         for failure in lane.tracks.flatMap(\.failures) {
-            if let column = axis.column(of: failure) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
+            if let column = axis.column(of: failure.microseconds) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
         let width = figuresWidth - 2
         guard width > 0, shown?.isSlowed == false else { return }

@@ -21,7 +21,7 @@ extension ClusterReader {
 
     /// A program's own failover is the news for a minute, unless the cluster has a problem.
     package func addingTakeover(to sentence: Sentence) -> Sentence {
-        guard let takeover = clients.locks.takeovers.last, now.microseconds - takeover.at < 60_000_000 else {
+        guard let takeover = clients.locks.takeovers.last, now.since(takeover.at) < .minutes(1) else {
             return sentence
         }
         let line = Sentence.Line(tone: .neutral, texts: takeover.texts)
@@ -53,7 +53,7 @@ extension ClusterReader {
     package var headlineTroubles: [ClientTrouble] {
         let time = elections.time
         return clientTroubles.filter { trouble in
-            trouble.onset.map { !time.wasSlowed(from: $0.lowerBound, to: $0.upperBound) } ?? true
+            trouble.onset.map { !time.wasSlowed(from: $0.lowerBound.microseconds, to: $0.upperBound.microseconds) } ?? true
         }
     }
 
@@ -62,7 +62,7 @@ extension ClusterReader {
     /// The worst first.
     package var clientTroubles: [ClientTrouble] {
         if world.lag.isCatchingUp(at: now) { return [] }
-        return clients.programs.isEmpty ? [] : clients.troubles(at: now.microseconds, in: clientSurroundings)
+        return clients.programs.isEmpty ? [] : clients.troubles(at: now, in: clientSurroundings)
     }
 
     package static func line(of trouble: ClientTrouble) -> Sentence.Line {

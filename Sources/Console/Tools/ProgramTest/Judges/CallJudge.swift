@@ -205,7 +205,7 @@ struct CallJudge {
         let isLate = resumed > situation.deadline
         guard isLate || now - resumed >= situation.steadyTime else { return .unknown }
         let start = max(calmSince, now - (isLate ? Self.shareTime : 2 * situation.steadyTime), isLate ? 0 : resumed)
-        let figures = CallFigures(spanMicroseconds: (now - start) * 1_000, answered: times.count { $0 >= start })
+        let figures = CallFigures(span: .milliseconds(now - start), answered: times.count { $0 >= start })
         guard figures.setback(against: expected(usual, by: worker, since: start)) != nil else {
             return figures.answered >= 2 && now - resumed >= situation.steadyTime ? .back(resumed) : .unknown
         }
@@ -222,7 +222,7 @@ struct CallJudge {
         let startsProcesses = baseline.drive != nil || !baseline.jobs.isEmpty
         if startsProcesses || usual.figures.rate > Self.busyRate { share /= 4 }
         var figures = usual.figures
-        figures.spanMicroseconds = Int64(Double(figures.spanMicroseconds) / share)
+        figures.span = .microseconds(Int64(Double(figures.span.microseconds) / share))
         return figures
     }
 

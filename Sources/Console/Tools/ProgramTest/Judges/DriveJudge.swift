@@ -21,7 +21,7 @@ struct DriveJudge {
 
     private func isBad(_ run: DriveRun) -> Bool {
         let wait = (run.ended ?? situation.now) - run.began
-        let figures = CallFigures(spanMicroseconds: 0, answered: 1, longestWaitMicroseconds: wait * 1_000)
+        let figures = CallFigures(span: .zero, answered: 1, longestWait: .milliseconds(wait))
         // A run that has not ended yet may still fail, which would be the better finding.
         return run.failure != nil || run.ended != nil && figures.setback(against: before) == .waiting
     }
@@ -34,7 +34,7 @@ struct DriveJudge {
             return .failure("\(share) failed or were slow; one \(failure)", advice)
         }
         let wait = Format.span(milliseconds: (last.ended ?? situation.now) - last.began)
-        let usual = Format.span(milliseconds: before.longestWait)
+        let usual = Format.span(before.longestWait)
         let seen = last.failure.map { "failed; it \($0)" } ?? "took up to \(wait), and at most \(usual) before"
         return .suspicion("\(share) \(seen)", "A busy machine can cause that: play this step again. " + advice)
     }

@@ -66,7 +66,7 @@ struct RecoveryJudge: Codable {
 
     /// A program that is back at the deadline has until this time to show it.
     private var limit: Milliseconds {
-        let slowest = max(baseline.longestPause, baseline.drive?.longestWait ?? 0)
+        let slowest = max(baseline.longestPause, baseline.drive?.longestWait.milliseconds ?? 0)
         return situation.deadline + max(20_000, Milliseconds(situation.names.count + 1) * slowest)
     }
 

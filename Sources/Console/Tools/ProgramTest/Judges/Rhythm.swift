@@ -44,6 +44,6 @@ struct Rhythm {
 
     /// A busy machine can keep a program from running for a second.
     static func isSilence(_ pause: Milliseconds, usual: Milliseconds) -> Bool {
-        CallFigures.isSilence(pause * 1_000, usual: max(usual, 1_100) * 1_000)
+        CallFigures.isSilence(.milliseconds(pause), usual: .milliseconds(max(usual, 1_100)))
     }
 }

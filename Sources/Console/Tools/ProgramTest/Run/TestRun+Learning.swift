@@ -67,7 +67,7 @@ extension TestRun {
             guard !learned.isEmpty else { throw Obstacle(recorder.read { Self.idleness(of: $0, after: now - first) }) }
             (baseline, startup, warmUp) = (learned, first - start, max(0, learner.changedAt - first))
             calmSince = min(learner.changedAt, now - RecoveryJudge.steadyTime)
-            if let drive = learned.drive { driver?.limit = max(10_000, 5 * drive.longestWait) }
+            if let drive = learned.drive { driver?.limit = max(10_000, 5 * drive.longestWait.milliseconds) }
             return
         }
     }

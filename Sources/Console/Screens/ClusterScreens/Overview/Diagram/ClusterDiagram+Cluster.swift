@@ -141,7 +141,7 @@ extension ClusterDiagram {
     // MARK: Programs
 
     private mutating func placePrograms(of world: World) {
-        let now: Int64 = world.now.microseconds
+        let now = world.now
         let present: [ClientProgram] = world.clients.programs.filter { !$0.isObserver && $0.isPresent(at: now) }
         guard !present.isEmpty else { return }
         let troubles: [ClientTrouble] = world.headlineTroubles
