@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestLedger
 import Testing
 
 @testable import QuarterdeckKeyScreens
@@ -118,5 +119,24 @@ import Testing
         link.enter("//lock/\n")
         let rows = link.session.grid.lines.filter { $0.contains(" holder") }
         #expect(rows.map { $0.contains("/lock/bb") } == [true])
+    }
+
+    @Test func aSingleKeyIsLabelledWhileAProgramHoldsIt() {
+        var link = SlowLink(showing: ["/a"])
+        let nodes = ScriptedCluster(at: link.session.model.now.microseconds)
+        let program = nodes.connect("patroni", process: 1)
+        program.grant(0xaa, seconds: 30)
+        for key in ["/service/x/leader", "/service/x/member"] {
+            link.session.cluster.put(key, "pg1", lease: LeaseID(0xaa))
+            program.put(key, lease: 0xaa)
+        }
+        link.enter("//service/\n")
+        #expect(link.session.screen.contains("x/leader") && !link.session.screen.contains(" holder"))
+        link.session.tell(ClientScript.news(of: nodes))
+        let rows = link.session.grid.lines.filter { $0.contains(" holder") }
+        #expect(rows.map { $0.contains("x/leader") } == [true])
+        program.delete("/service/x/leader")
+        link.session.tell(ClientScript.news(of: nodes))
+        #expect(!link.session.screen.contains(" holder"))
     }
 }

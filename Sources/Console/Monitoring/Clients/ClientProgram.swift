@@ -39,7 +39,8 @@ package struct ClientProgram: Sendable {
         !report.isConsole && fault.covers(report.identity, row: id.number)
     }
 
-    /// This console, another console, or the recorder. Their calls probe the cluster, and are meant to fail with a node.
+    /// This console, another console, or the recorder. Their calls probe the cluster, and are meant to fail with a
+    /// node.
     package var isObserver: Bool {
         report.isConsole || report.identity.library.hasPrefix(ProgramIdentity.consoleLibrary)
     }

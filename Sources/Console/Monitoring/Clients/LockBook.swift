@@ -13,20 +13,34 @@ package struct LockClaim: Sendable {
     /// The earliest time at which its lease can have expired.
     fileprivate let expiry: Moment?
 
-    fileprivate func isBefore(_ other: LockClaim) -> Bool {
-        let areQueued = lock.state == .queued && other.lock.state == .queued
-        return areQueued ? lock.revision < other.lock.revision : lock.start < other.lock.start
+    fileprivate var evidence: LockOrder.Claim {
+        // A `Lock` call has no revision. Writes of a single key count by time, since a restore lowers the revision.
+        switch lock.state {
+        case .queued: LockOrder.Claim(.queued, revision: lock.revision, isAlive: isAlive)
+        case .waits: LockOrder.Claim(.requested, revision: nil, isAlive: isAlive)
+        case .holds: LockOrder.Claim(lock.isSingleKey ? .singleKey : .granted, revision: nil, isAlive: isAlive)
+        }
     }
 }
 
 /// The holder of a lock, and the programs that wait for it.
 package struct LockRecord: Sendable {
     package let name: Key
-    package fileprivate(set) var holder: LockClaim?
+    package let holder: LockClaim?
     /// In the order of their turns. The rivals for a single key are not known.
-    package fileprivate(set) var waiters: [LockClaim] = []
+    package let waiters: [LockClaim]
     /// A response or an event has shown that no other claim is before the holder's.
-    fileprivate var isProven = false
+    fileprivate let isProven: Bool
+
+    fileprivate init(name: Key, claims: [LockClaim]) {
+        let claims = claims.sorted { $0.lock.start < $1.lock.start }
+        let order = LockOrder(claims.map(\.evidence))
+        self.name = name
+        holder = order.holder.map { claims[$0] }
+        waiters = order.waiters.map { claims[$0] }
+        let lastExpiry = order.skipped.compactMap { claims[$0].expiry }.max() ?? .distantPast
+        isProven = holder.map { lastExpiry < $0.lock.start } ?? false
+    }
 }
 
 /// A lock has passed from one program to another.
@@ -86,6 +100,12 @@ package struct LockBook: Sendable {
         records.flatMap { record in (record.holder.map { [($0, true)] } ?? []) + record.waiters.map { ($0, false) } }
     }
 
+    /// Whether this key is a lock by itself, and a program holds it with this lease.
+    package func isHeld(singleKey key: Key, with lease: LeaseID) -> Bool {
+        guard let lock = records.first(where: { $0.name == key })?.holder?.lock else { return false }
+        return lock.isSingleKey && lock.lease == lease
+    }
+
     /// Whether a program holds a lock that others want. A single key does not show its rivals, so a replica counts.
     package func leads(_ program: ClientProgram) -> Bool {
         records.contains { record in
@@ -107,7 +127,7 @@ package struct LockBook: Sendable {
                 claim($0, of: program, lease: leases[$0.lease], at: now)
             }
         }
-        records = Dictionary(grouping: claims, by: \.lock.name).sorted { $0.key < $1.key }.map(Self.record)
+        records = Dictionary(grouping: claims, by: \.lock.name).sorted { $0.key < $1.key }.map(LockRecord.init)
         for record in records where record.isProven {
             if let holder = record.holder { note(holder, programs, leases, releases) }
         }
@@ -133,21 +153,6 @@ package struct LockBook: Sendable {
             return release.key == lock.key
                 && (hasRevisions ? release.revision > lock.revision : release.time > lock.start)
         }
-    }
-
-    private static func record(named name: Key, _ claims: [LockClaim]) -> LockRecord {
-        let all = claims.sorted { $0.isBefore($1) }
-        // The server has granted the lock to this one, so the earlier ones have lost it.
-        let current = all[(all.lastIndex { $0.lock.state == .holds } ?? 0)...]
-        var record = LockRecord(name: name)
-        let first = current.first(where: \.isAlive)
-        record.holder = first?.lock.state == .waits ? nil : first
-        record.waiters = all.filter { $0.isAlive && $0.lock.state != .holds && $0.lock != record.holder?.lock }
-        guard let holder = record.holder else { return record }
-        record.isProven = current.prefix { $0.lock != holder.lock }.allSatisfy {
-            $0.expiry ?? .epoch < holder.lock.start
-        }
-        return record
     }
 
     private mutating func note(

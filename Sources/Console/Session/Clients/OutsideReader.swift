@@ -3,6 +3,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckSystem
 import Synchronization
 
@@ -81,7 +82,9 @@ package struct OutsideReader: Sendable {
             queues = [:]
         }
         result.locks = queues.sorted { $0.key < $1.key }.map { name, queue in
-            OutsideClients.Lock(name: name, leases: queue.sorted { $0.created < $1.created }.map(\.lease))
+            let order = LockOrder(createRevisions: queue.map(\.created))
+            let turns = [order.holder].compactMap(\.self) + order.waiters
+            return OutsideClients.Lock(name: name, leases: turns.map { queue[$0].lease })
         }
         return result
     }

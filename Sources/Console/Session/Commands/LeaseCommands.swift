@@ -4,6 +4,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import QuarterdeckTransfer
@@ -141,9 +142,9 @@ struct LeaseCommands: SessionPart {
         let range = KeyRange.prefix(Key(name.bytes + [UInt8(ascii: "/")]))
         guard let queue = try? await client.range(RangeQuery(range, limit: Self.queueLimit, keysOnly: true)),
             !queue.more,
-            let first = queue.kvs.min(by: { $0.createRevision < $1.createRevision })
+            let holder = LockOrder(createRevisions: queue.kvs.map(\.createRevision)).holder
         else { return nil }
-        return LeaseKeys.QueuePlace(name: name, isFirst: LockKey.name(of: first.key, lease: lease) != nil)
+        return LeaseKeys.QueuePlace(name: name, isFirst: LockKey.name(of: queue.kvs[holder].key, lease: lease) != nil)
     }
 
     private func reading(_ question: LeaseQuestion) async -> LeaseReading {

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckLedger
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckValues
 import QuarterdeckWidgets
@@ -16,12 +17,14 @@ struct KeyCells {
     private let now: Moment
     private let leases: [LeaseState]
     private let rescue: RescueNotice?
+    private let locks: LockBook
 
     init(_ screen: KeysScreen) {
         (listed, isBySize, console) = (screen.state.listed, screen.state.search?.isBySize == true, screen.console)
         (search, index) = (screen.state.search, screen.state.loader.index)
         changes = screen.state.past == nil ? screen.state.changes : nil
         (now, leases, rescue) = (screen.world.now, screen.world.leases, screen.world.cluster.rescue)
+        locks = screen.world.clients.locks
     }
 
     /// From the first width on, the rows have the age of the last change. From the second, also size and version.
@@ -88,14 +91,18 @@ struct KeyCells {
         return spans + [Span(" " + "v\(summary.version)".leftPadded(4), .dim)]
     }
 
-    /// etcd's locks and elections name each contender's key after its lease. The oldest key holds the lock.
+    /// etcd's locks and elections name each contender's key after its lease. Only the client statistics show
+    /// that a single key is a lock.
     private func lockPlace(of key: KeySummary, lease: LeaseID) -> Span? {
+        if locks.isHeld(singleKey: key.key, with: lease) { return Span(" holder", .ok) }
         guard let name = LockKey.name(of: key.key.bytes, lease: lease) else { return nil }
         let bounds = KeyBounds(prefix: Key(name.bytes + [UInt8(ascii: "/")]))
         let contenders = index.keys.positions(in: bounds)
         guard contenders.count <= Self.contenderLimit, index.missing(in: bounds).isEmpty else { return nil }
-        let isOldest = contenders.allSatisfy { index.keys[$0].createRevision >= key.createRevision }
-        guard isOldest, let sizeBytes = listed[key.key]?.value.sizeBytes else { return nil }
+        guard let sizeBytes = listed[key.key]?.value.sizeBytes,
+            let holder = LockOrder(createRevisions: contenders.map { index.keys[$0].createRevision }).holder,
+            index.keys[contenders.lowerBound + holder].key == key.key
+        else { return nil }
         // A key with a value may be an election's leader, but also one of several registered services.
         return sizeBytes == 0 ? Span(" holder", .ok) : contenders.count > 1 ? Span(" oldest", .dim) : nil
     }

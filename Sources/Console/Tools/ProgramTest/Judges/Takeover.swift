@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckMonitoring
 
 /// Finds the holder of a lock, the replicas that wait for it, and the one that takes it over.
 struct Takeover {
@@ -61,13 +62,20 @@ struct Takeover {
 }
 
 extension CallTrace {
-    /// The holder of each lock: the oldest key of a queue, or else the last one that has written the key.
+    /// The holder of each lock: the newest single keys first, then the oldest keys of queues.
     func holds(live: Set<LeaseID>?) -> [(lease: TracedLease, lock: HeldKey)] {
-        let all = leases.values.filter { !$0.isGone && (live?.contains($0.id) ?? !hasEnded($0.process)) }.flatMap {
-            lease in
-            lease.locks.map { (lease: lease, lock: $0) }
+        // The trace has only the first write of a key with each lease, so an ended lease proves nothing about others.
+        let alive = leases.values.filter { !$0.isGone && (live?.contains($0.id) ?? !hasEnded($0.process)) }
+        let all = alive.flatMap { lease in lease.locks.map { (lease: lease, lock: $0) } }
+            .sorted { ($0.lock.key, $0.lease.id) < ($1.lock.key, $1.lease.id) }
+        let holders = Dictionary(grouping: all, by: \.lock.name).values.compactMap { rivals in
+            LockOrder(rivals.map(\.lock.claim)).holder.map { rivals[$0] }
         }
         func rank(_ lock: HeldKey) -> Int64 { lock.queue == nil ? -lock.revision.rawValue : lock.revision.rawValue }
-        return all.sorted { (rank($0.lock), $0.lock.key) < (rank($1.lock), $1.lock.key) }.uniqued(by: \.lock.name)
+        return holders.sorted { (rank($0.lock), $0.lock.key) < (rank($1.lock), $1.lock.key) }
     }
+}
+
+extension HeldKey {
+    fileprivate var claim: LockOrder.Claim { LockOrder.Claim(queue == nil ? .singleKey : .queued, revision: revision) }
 }
