@@ -15,8 +15,8 @@ package struct AlertGroups: Sendable {
         }
 
         /// A shorter break does not end the alert.
-        var breakMilliseconds: Int64 {
-            [.slowCalls, .recurring, .failedProposals, .refusedCalls, .notServing].contains(rule) ? 60_000 : 0
+        var toleratedBreak: TimeSpan {
+            [.slowCalls, .recurring, .failedProposals, .refusedCalls, .notServing].contains(rule) ? .minutes(1) : .zero
         }
     }
 
@@ -45,7 +45,7 @@ package struct AlertGroups: Sendable {
                 alert.subject = known.subject
                 alert.since = known.since
                 if alert.severity > known.severity { began.append(alert) }
-                if key.breakMilliseconds > 0 { alert.severity = max(alert.severity, known.severity) }
+                if key.toleratedBreak > .zero { alert.severity = max(alert.severity, known.severity) }
             } else {
                 began.append(alert)
             }
@@ -53,7 +53,7 @@ package struct AlertGroups: Sendable {
         }
         var ended: [Alert] = []
         for old in before where !groups.contains(where: { $0.key == old.key }) {
-            if (0..<old.key.breakMilliseconds).contains(now - old.seenAt) {
+            if (.zero..<old.key.toleratedBreak).contains(now.since(old.seenAt)) {
                 groups.append(old)
             } else {
                 ended.append(old.alert)

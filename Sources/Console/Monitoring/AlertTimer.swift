@@ -12,7 +12,7 @@ package struct AlertTimer: Sendable {
         var alert: Alert?
     }
 
-    private static let onsetMilliseconds: Int64 = 15_000
+    private static let onset = TimeSpan.seconds(15)
 
     private var cluster: ClusterState?
     private var faults: [Fault] = []
@@ -81,13 +81,13 @@ package struct AlertTimer: Sendable {
     private mutating func advance(_ symptom: Symptom, causes: [Problem], at now: Moment) {
         var timer: SymptomTimer = symptoms[symptom] ?? SymptomTimer(since: now, seenAt: now)
         guard let worst = causes.first else {
-            if !(0..<symptom.breakMilliseconds).contains(now - timer.seenAt) { symptoms[symptom] = nil }
+            if !(.zero..<symptom.toleratedBreak).contains(now.since(timer.seenAt)) { symptoms[symptom] = nil }
             return
         }
         timer.since = min(timer.since, now)
         timer.seenAt = now
         let hasOwnAlert: Bool = causes.contains { Self.isDue($0, at: now) }
-        if timer.alert != nil || now - timer.since >= symptom.delayMilliseconds && !hasOwnAlert {
+        if timer.alert != nil || now.since(timer.since) >= symptom.delay && !hasOwnAlert {
             timer.alert = Self.alert(symptom.rule, for: worst, subject: nil, since: timer.since)
         }
         symptoms[symptom] = timer
@@ -101,10 +101,8 @@ package struct AlertTimer: Sendable {
         var result: Problem = problem
         result.since = min(known?.since ?? now, problem.since ?? now, now)
         // The first seconds of trouble often show another cause. That must not make two alerts of it.
-        for (symptom, timer) in symptoms where known == nil && now - timer.since <= Self.onsetMilliseconds {
-            guard symptom.includes(problem), symptom.delayMilliseconds == problem.kind.alertDelayMilliseconds else {
-                continue
-            }
+        for (symptom, timer) in symptoms where known == nil && now.since(timer.since) <= Self.onset {
+            guard symptom.includes(problem), symptom.delay == problem.kind.alertDelay else { continue }
             result.since = min(result.since ?? now, timer.since)
         }
         if let known, Self.isDue(known, at: now) { result.subject = known.subject }
@@ -112,9 +110,9 @@ package struct AlertTimer: Sendable {
     }
 
     private static func isDue(_ problem: Problem, at now: Moment, isOnce: Bool = false) -> Bool {
-        let once: Int64 = problem.kind == .noLeader ? OneTimeCheck.flickerMilliseconds : 0
-        let delay: Int64 = isOnce ? once : problem.alertDelayMilliseconds
-        return problem.severity > .note && problem.kind.rule != nil && now - (problem.since ?? now) >= delay
+        let once: TimeSpan = problem.kind == .noLeader ? .milliseconds(OneTimeCheck.flickerMilliseconds) : .zero
+        let delay: TimeSpan = isOnce ? once : problem.alertDelay
+        return problem.severity > .note && problem.kind.rule != nil && now.since(problem.since ?? now) >= delay
     }
 
     static func alerts(of problems: [Problem], at now: Moment, isOnce: Bool) -> [Alert] {

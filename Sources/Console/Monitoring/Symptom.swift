@@ -4,13 +4,13 @@ import QuarterdeckModel
 enum Symptom: Hashable, Sendable {
     case noAnswer, writesFail, slowRequests
     /// Any problems whose own alerts wait for at most this long.
-    case unhealthy(delayMilliseconds: Int64)
+    case unhealthy(delay: TimeSpan)
 
     /// The most specific first.
     static let all: [Symptom] = [
-        .noAnswer, .writesFail, .slowRequests, .unhealthy(delayMilliseconds: 60_000),
-        .unhealthy(delayMilliseconds: Problem.Kind.noQuorum.alertDelayMilliseconds),
-        .unhealthy(delayMilliseconds: Problem.Kind.unseen.alertDelayMilliseconds),
+        .noAnswer, .writesFail, .slowRequests, .unhealthy(delay: .minutes(1)),
+        .unhealthy(delay: Problem.Kind.noQuorum.alertDelay),
+        .unhealthy(delay: Problem.Kind.unseen.alertDelay),
     ]
 
     var rule: Alert.Rule {
@@ -22,16 +22,16 @@ enum Symptom: Hashable, Sendable {
         }
     }
 
-    var delayMilliseconds: Int64 {
+    var delay: TimeSpan {
         switch self {
-        case .noAnswer: Problem.Kind.unanswered.alertDelayMilliseconds
-        case .writesFail, .slowRequests: 60_000
+        case .noAnswer: Problem.Kind.unanswered.alertDelay
+        case .writesFail, .slowRequests: .minutes(1)
         case .unhealthy(let delay): delay
         }
     }
 
     /// A shorter break does not end it. The short elections of a rolling restart must not add up.
-    var breakMilliseconds: Int64 { self == .slowRequests ? 15_000 : 0 }
+    var toleratedBreak: TimeSpan { self == .slowRequests ? .seconds(15) : .zero }
 
     func includes(_ problem: Problem) -> Bool {
         switch (self, problem.kind) {
@@ -39,12 +39,8 @@ enum Symptom: Hashable, Sendable {
         case (.writesFail, .noQuorum), (.writesFail, .noLeader), (.writesFail, .noSpace), (.writesFail, .corrupt): true
         case (.writesFail, .check(.commits, _)), (.writesFail, .check(.reads, _)): problem.severity == .critical
         case (.slowRequests, .alert(let rule, _)): rule.isAboutSpeed
-        case (.unhealthy(let delay), let kind): (1...delay).contains(kind.alertDelayMilliseconds)
+        case (.unhealthy(let delay), let kind): kind.alertDelay > .zero && kind.alertDelay <= delay
         default: false
         }
     }
-}
-
-extension Problem {
-    package var stopsWrites: Bool { Symptom.writesFail.includes(self) }
 }

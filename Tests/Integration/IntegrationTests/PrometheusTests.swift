@@ -6,6 +6,7 @@ import Testing
 @testable import QuarterdeckBackup
 @testable import QuarterdeckConnections
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckTestProgram
 
 extension Integration {
@@ -81,7 +82,7 @@ extension Integration.PrometheusTests {
         ]
         for kind in kinds {
             let minutes = rules.filter { $0.name == kind.rule?.rawValue }.map(\.minutes)
-            #expect(minutes == [kind.alertDelayMilliseconds / 60_000], "\(kind)")
+            #expect(minutes == [kind.alertDelay.milliseconds / 60_000], "\(kind)")
         }
     }
 

@@ -70,7 +70,7 @@ import Testing
                 }
                 let alerts: [Alert] = timer.advance(with: present.map { Self.problem($0) }, at: Self.at(second))
                 for delay in [30, 60, 180, 1_200] as [Int64] {
-                    let isTroubled: Bool = present.contains { $0.alertDelayMilliseconds <= delay * 1_000 }
+                    let isTroubled: Bool = present.contains { $0.alertDelay <= .seconds(delay) }
                     let since: Int64? = isTroubled && alerts.isEmpty ? silentSince[delay] ?? second : nil
                     silentSince[delay] = since
                     if let since { try #require(second - since < delay, "seed \(seed) at \(second) s: \(present)") }

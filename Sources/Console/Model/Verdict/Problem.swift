@@ -59,8 +59,6 @@ package struct Problem: Hashable, Sendable {
     /// A member has logged a fatal error. That is not a planned absence, so its alert comes sooner.
     package var needsRepair: Bool = false
 
-    package var alertDelayMilliseconds: Int64 { min(kind.alertDelayMilliseconds, needsRepair ? 30_000 : .max) }
-
     package init(_ kind: Kind, _ severity: Severity, subject: String? = nil, since: Moment? = nil, cause: String, remedy: String) {
         self.kind = kind
         self.severity = severity
@@ -98,31 +96,6 @@ extension Problem.Kind {
         case .check(let topic, _): topic.rule
         case .alert(let rule, _): rule
         }
-    }
-
-    /// How long it has to last before it is an alert. Sizes, alarms and releases do not come and go.
-    package var alertDelayMilliseconds: Int64 {
-        switch self {
-        case .alert(let rule, _) where rule.isAboutSpeed || rule == .refusedCalls || rule == .failedProposals: 60_000
-        case .unanswered: 30_000
-        case .loginRefused, .alert(.recurring, _): 60_000
-        case .corrupt, .noSpace, .otherAlarm, .nearlyFull, .badRelease, .neverCompacted, .alert: 0
-        case .caughtUp, .noRights, .unreachable, .behindProxy: 0
-        case .check(.clusters, _), .check(.revisions, _), .check(.hashes, _), .check(.restarts, _): 0
-        case .check(.users, _), .check(.descriptors, _), .check(.peerCertificates, _): 0
-        case .noLeader, .cutOff, .behind, .clocks, .check: 60_000
-        case .noQuorum: 3 * 60_000
-        case .down, .unseen, .versions, .notStarted: 20 * 60_000
-        }
-    }
-}
-
-extension [Problem] {
-    /// The worst first. Problems of the same severity keep their order, but a bad release stands for months, and must
-    /// not hide today's trouble.
-    package var sortedBySeverity: [Problem] {
-        func rank(_ problem: Problem) -> Int { problem.kind == .badRelease ? 0 : 1 }
-        return sorted { ($0.severity, rank($0)) > ($1.severity, rank($1)) }
     }
 }
 
