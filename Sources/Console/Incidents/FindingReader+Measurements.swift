@@ -47,11 +47,11 @@ extension FindingReader {
     }
 
     private mutating func read(_ read: TimedRead) {
-        guard !read.isAnswered || read.milliseconds >= Levels.slowReads.milliseconds else { return }
+        guard !read.isAnswered || read.milliseconds >= Levels.slowReads.duration.milliseconds else { return }
         let member = name(read.node)
         let recent = (sluggishReads[read.node] ?? []).filter { read.at - $0.at <= 5_000 }.suffix(16) + [read]
         sluggishReads[read.node] = Array(recent)
-        let isHarm = !read.isAnswered || read.milliseconds >= Levels.harmfulReadMilliseconds
+        let isHarm = !read.isAnswered || read.milliseconds >= Levels.harmfulRead.milliseconds
         guard isHarm || recent.count >= Levels.slowReads.count else { return }
         let outcome =
             if read.isAnswered {
@@ -131,11 +131,11 @@ extension FindingReader {
     ) {
         let (limit, what) =
             switch kind {
-            case .slowFsync: (Levels.fsyncMicroseconds, "fsync on \(member)")
-            case .slowCommit: (Thresholds.commitStallMicroseconds, "a commit of the database on \(member)")
-            default: (Thresholds.roundTripMicroseconds, "a round trip from \(member) to a peer")
+            case .slowFsync: (Levels.fsync, "fsync on \(member)")
+            case .slowCommit: (Thresholds.commitStall, "a commit of the database on \(member)")
+            default: (Thresholds.roundTrip, "a round trip from \(member) to a peer")
             }
-        guard let longest = histogram?.longest, longest.least >= limit else { return }
+        guard let longest = histogram?.longest, longest.least >= limit.microseconds else { return }
         let start = min(span.lowerBound, span.upperBound.advanced(byMilliseconds: Int64(-longest.least / 1_000)))
         let text = "\(what) took \(longest.text)"
         list.add(Finding(kind, member, from: start, until: span.upperBound, figure: Int64(longest.least), text))

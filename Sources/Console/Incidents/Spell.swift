@@ -16,7 +16,7 @@ struct Spell {
         case slowPath
     }
 
-    private static let slowMilliseconds = Thresholds.Findings.pingMilliseconds
+    private static let slowMilliseconds = Thresholds.Findings.ping.milliseconds
     /// Fewer and shorter delays happen on any busy machine.
     private static let leastCount = 3
     static let leastMilliseconds: Int64 = 400

@@ -25,9 +25,9 @@ package struct Assessment: Sendable {
         (wantsProbes, isOpen) = (isSuspicious || !urgent.isEmpty, speed.isUndecided || isSuspicious && urgent.isEmpty)
         let rules: RecurrenceRules? = trouble.map { RecurrenceRules(trouble: $0, history: history, now: now) }
         let troubles: [Alert] = urgent + (rules?.alerts(beside: urgent) ?? [])
-        let stallAge: Int64 = trouble?.millisecondsSinceStall(at: now) ?? .max
-        expectsStalls = stallAge < Thresholds.Recurrence.gapMilliseconds
-        wantsPages = stallAge < 10_000 && troubles.isEmpty
+        let stallAge: TimeSpan = trouble?.timeSinceStall(at: now) ?? .forever
+        expectsStalls = stallAge < Thresholds.Recurrence.gap
+        wantsPages = stallAge < .seconds(10) && troubles.isEmpty
         let backup = [cluster.backup?.alert(at: now)].compactMap(\.self)
         alerts = (troubles + counts.leaderChanges + counts.failedProposals + counts.sizes + backup).map { alert in
             var alert = alert

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The recent metrics of a cluster, for its `Assessment`. A value without clock or I/O. All lists are bounded by time.
@@ -6,7 +7,7 @@ package struct ClusterHistory: Sendable {
     struct Counts: Sendable {
         var member: MemberID
         var at: Moment
-        var spanMilliseconds: Int64
+        var interval: TimeSpan
         var failedProposals: Int
         var activity: MemberActivity
     }
@@ -24,12 +25,12 @@ package struct ClusterHistory: Sendable {
         var at: Moment { during.upperBound }
     }
 
-    private static let latencyMilliseconds: Int64 = 120_000
-    private static let sizeMilliseconds = (interval: Int64(60_000), kept: Int64(20 * 60_000))
+    private static let latencySpan = TimeSpan.minutes(2)
+    private static let sizeSampling = (interval: TimeSpan.minutes(1), kept: TimeSpan.minutes(20))
     /// An election follows its cause within this time, and the members' metrics report it.
-    private static let consequenceMilliseconds: Int64 = 15_000
+    private static let consequenceSpan = TimeSpan.seconds(15)
     /// A reported start is up to a second early, and a poll shows the end of a leader a second late.
-    private static let startErrorMilliseconds: Int64 = 2_000
+    private static let startError = TimeSpan.seconds(2)
 
     private(set) var cluster: ClusterState
     private(set) var latency = LatencyHistory()
@@ -71,8 +72,9 @@ package struct ClusterHistory: Sendable {
     }
 
     /// Takes the duration of one of the observer's probes.
-    package mutating func record(_ probe: LatencyKey.What, of member: MemberID, microseconds: Int, at now: Moment) {
-        latency.record(microseconds.clamped(to: Bounds.count), LatencyKey(probe, node: member), now.second)
+    package mutating func record(_ probe: LatencyKey.What, of member: MemberID, took: TimeSpan, at now: Moment) {
+        let longest = TimeSpan.microseconds(Int64(Bounds.count.upperBound))
+        latency.record(took.clamped(to: .zero...longest), LatencyKey(probe, node: member), Second(now))
     }
 
     /// The changes of the leader that were neither hand-overs nor the effect of a planned restart.
@@ -87,8 +89,8 @@ package struct ClusterHistory: Sendable {
     package mutating func excuseElections(for log: RestartLog) {
         for restart in log.restarts where restart.isPlanned {
             let place: Int? = elections.lastIndex {
-                $0.previous == restart.member && $0.during.lowerBound - restart.at < Self.startErrorMilliseconds
-                    && restart.at - $0.at < RestartLog.absenceMilliseconds
+                $0.previous == restart.member && $0.during.lowerBound.since(restart.at) < Self.startError
+                    && restart.at.since($0.at) < RestartLog.absence
             }
             if let place { elections[place].isPlanned = true }
         }
@@ -96,16 +98,16 @@ package struct ClusterHistory: Sendable {
 
     /// Slow motion has stretched all durations, and its elections are the user's.
     package mutating func slowMotionEnded(at now: Moment) {
-        latency.forget(before: .max)
+        latency.forget(before: .distantFuture)
         (counts, elections, reportedElections, actedAt, leaderlessAt) = ([], [], [], now, now)
     }
 
     /// The member's recent fsyncs. An idle etcd writes rarely, so its time is longer than that of our own nodes.
     package func fsyncs(of member: MemberID, at now: Moment) -> LatencyHistogram? {
         let keys = latency.keys(.walFsync, nodes: [member])
-        let seconds = keys[0].what == .scraped(.walFsync) ? Self.latencyMilliseconds / 1_000 : 10
-        let end = latency.series[keys[0]]?.fine.last?.second ?? now.second
-        return latency.sum(keys, end - seconds..<end + 1)?.histogram
+        let span = keys[0].what == .scraped(.walFsync) ? Self.latencySpan : .seconds(10)
+        let end = latency.series[keys[0]]?.fine.last?.second ?? Second(now)
+        return latency.sum(keys, end.earlier(by: span)..<end.next)?.histogram
     }
 
     private mutating func take(_ state: ClusterState, at now: Moment) {
@@ -132,7 +134,7 @@ package struct ClusterHistory: Sendable {
     private mutating func take(_ sample: MetricsSample, at now: Moment) {
         counts.append(
             Counts(
-                member: sample.node, at: now, spanMilliseconds: sample.spanMilliseconds,
+                member: sample.node, at: now, interval: sample.interval,
                 failedProposals: sample.proposalsFailed, activity: sample.activity ?? MemberActivity()))
         guard sample.leaderChanges > 0, !isUserAtWork(at: now) else { return }
         reportedElections.append((now, sample.node, sample.leaderChanges))
@@ -140,22 +142,27 @@ package struct ClusterHistory: Sendable {
 
     /// Also drops what seems to be in the future, after the clock was set back.
     private mutating func forgetOld(at now: Moment) {
-        func isOld(_ at: Moment, _ limit: Int64) -> Bool { !(0..<limit).contains(now - at) }
-        counts.removeAll { isOld($0.at, 60_000) }
-        elections.removeAll { isOld($0.at, Thresholds.leaderChanges.milliseconds) }
-        reportedElections.removeAll { isOld($0.at, Thresholds.leaderChanges.milliseconds) }
-        beginnings = beginnings.filter { !isOld($1.at, Thresholds.leaderChanges.milliseconds + 60_000) }
+        func isOld(_ at: Moment, _ limit: TimeSpan) -> Bool { !(.zero..<limit).contains(now.since(at)) }
+        counts.removeAll { isOld($0.at, .minutes(1)) }
+        elections.removeAll { isOld($0.at, Thresholds.leaderChanges.window) }
+        reportedElections.removeAll { isOld($0.at, Thresholds.leaderChanges.window) }
+        beginnings = beginnings.filter { !isOld($1.at, Thresholds.leaderChanges.window + .minutes(1)) }
         leaderlessAt = leaderlessAt.map { min($0, now) }
-        guard sizes.last.map({ isOld($0.at, Self.sizeMilliseconds.interval) }) ?? true else { return }
-        sizes.removeAll { isOld($0.at, Self.sizeMilliseconds.kept) }
+        guard sizes.last.map({ isOld($0.at, Self.sizeSampling.interval) }) ?? true else { return }
+        sizes.removeAll { isOld($0.at, Self.sizeSampling.kept) }
         sizes.append((now, cluster.members.reduce(into: [:]) { $0[$1.id] = $1.limitedBytes }))
-        latency.forget(before: now.second - Self.latencyMilliseconds / 1_000)
+        latency.forget(before: Second(now).earlier(by: Self.latencySpan))
     }
 
     /// Whether the user has caused the elections of this moment. Those that a slow disk or link causes are a finding.
     private func isUserAtWork(at now: Moment) -> Bool {
-        faults.contains(where: \.separatesNodes) || actedAt.map { now - $0 < Self.consequenceMilliseconds } ?? false
+        faults.contains(where: \.separatesNodes) || actedAt.map { now.since($0) < Self.consequenceSpan } ?? false
     }
+}
+
+extension MetricsSample {
+    /// The time since the member's previous page.
+    var interval: TimeSpan { .milliseconds(spanMilliseconds) }
 }
 
 extension ClusterEvent {

@@ -1,11 +1,12 @@
+import Base
 import QuarterdeckModel
 
 /// The rules for counters and sizes: refused calls, failed proposals, leader changes, and the growth of the database.
 struct CountRules {
-    private static let recentMilliseconds: Int64 = 6_000
-    private static let missingRevisionSeconds: Int64 = 8
+    private static let recentSpan = TimeSpan.seconds(6)
+    private static let missingRevisionSpan = TimeSpan.seconds(8)
     /// The file grows in steps, so a shorter time shows no rate.
-    private static let shortestGrowthMilliseconds: Int64 = 10 * 60_000
+    private static let shortestGrowth = TimeSpan.minutes(10)
 
     let history: ClusterHistory
     let now: Moment
@@ -13,11 +14,11 @@ struct CountRules {
     private var members: [MemberState] { history.cluster.members }
 
     private func recent(of member: MemberState) -> [ClusterHistory.Counts] {
-        history.counts.filter { $0.member == member.id && now - $0.at < Self.recentMilliseconds }
+        history.counts.filter { $0.member == member.id && now.since($0.at) < Self.recentSpan }
     }
 
     private static func rate(_ rows: [ClusterHistory.Counts], _ value: (ClusterHistory.Counts) -> Int) -> Double {
-        let milliseconds = rows.reduce(0) { $0 + $1.spanMilliseconds }
+        let milliseconds = rows.reduce(0) { $0 + $1.interval.milliseconds }
         return rows.reduce(0) { $0 + Double(value($1)) } * 1_000 / Double(max(1, milliseconds))
     }
 
@@ -53,12 +54,12 @@ struct CountRules {
     /// Expired tokens cause a burst of refusals, so they must last for several samples.
     var refusals: [Alert] {
         guard let (noun, metric, refused, all) = mostlyRefused else { return [] }
-        let seconds = history.counts.filter { now - $0.at < 3 * Self.recentMilliseconds && $0.activity[metric] > 0 }
-            .map(\.at.second)
+        let seconds = history.counts.filter { now.since($0.at) < Self.recentSpan * 3 && $0.activity[metric] > 0 }
+            .map { Second($0.at) }
         guard Set(seconds).count >= 3 else { return [] }
         let lacksRevisions = noun == "reads" && 2 * rate(of: .missingRevisions) > refused
         // After a compaction, a console's resuming watches read their old revisions for up to 5 s.
-        if lacksRevisions, seconds[seconds.count - 1] - seconds[0] < Self.missingRevisionSeconds { return [] }
+        if lacksRevisions, seconds[seconds.count - 1].since(seconds[0]) < Self.missingRevisionSpan { return [] }
         let share = "\(Format.count(refused)) of \(Format.count(all)) a second"
         var reason = "The members refuse \(2 * refused > all ? "most" : "many") \(noun) of clients (\(share))"
         var remedy = "Check the size and rate of the clients' requests, and their logins and roles."
@@ -86,7 +87,7 @@ struct CountRules {
         return [
             Alert(
                 .leaderChanges, .warning, since: first.at,
-                reason: "\(count) leader changes within \(Format.age(milliseconds: now - first.at)).",
+                reason: "\(count) leader changes within \(Format.age(now.since(first.at))).",
                 remedy: "Look at the disks, the load and the network of the members.")
         ]
     }
@@ -122,15 +123,16 @@ struct CountRules {
     private func growth(of member: MemberState) -> Alert? {
         guard let size = member.limitedBytes, let quota = member.quotaBytes, size < quota,
             let past = history.sizes.first(where: { $0.bytes[member.id] != nil }), let before = past.bytes[member.id],
-            now - past.at >= Self.shortestGrowthMilliseconds, size > before
+            now.since(past.at) >= Self.shortestGrowth, size > before
         else { return nil }
-        let left = Double(quota - size) / Double(size - before) * Double(now - past.at)
-        guard left < Double(Thresholds.growthMilliseconds) else { return nil }
-        let fact = "grew by \(Format.bytes(Int(size - before))) in \(Format.age(milliseconds: now - past.at))"
+        let elapsed: TimeSpan = now.since(past.at)
+        let ratio = Double(quota - size) / Double(size - before)
+        let left = TimeSpan(clampingNanoseconds: ratio * Double(elapsed.milliseconds) * 1e6)
+        guard left < Thresholds.growthHorizon else { return nil }
+        let fact = "grew by \(Format.bytes(Int(size - before))) in \(Format.age(elapsed))"
         return Alert(
             .databaseGrows, .warning, subject: member.name, since: past.at,
-            reason:
-                "\(member.name)'s database \(fact): its quota is used up in \(Format.age(milliseconds: Int64(left))).",
+            reason: "\(member.name)'s database \(fact): its quota is used up in \(Format.age(left)).",
             remedy: "Find out who writes so much (view 2, Keys), and compact.")
     }
 }

@@ -18,11 +18,11 @@ package struct RestartLog: Sendable {
     /// Members that restart in turn more often than this, within the time of the log, are in a loop.
     private static let rollLimit: Int = 4
     /// Members that start closer together were down together.
-    private static let turnMilliseconds: Int64 = 500
+    private static let turn = TimeSpan.milliseconds(500)
     /// A dead leader is replaced within this time, perhaps after its own restart.
-    private static let electionMilliseconds: Int64 = 5_000
+    private static let election = TimeSpan.seconds(5)
     /// A stopped member may be away for this long.
-    package static let absenceMilliseconds: Int64 = 60_000
+    static let absence = TimeSpan.minutes(1)
     /// A hundred restarts for each of five members.
     private static let limit: Int = 500
 
@@ -46,7 +46,9 @@ package struct RestartLog: Sendable {
     }
 
     package mutating func keep(_ members: Set<MemberID>, at now: Moment) {
-        restarts.removeAll { !members.contains($0.member) || abs(now - $0.at) >= Thresholds.leaderChanges.milliseconds }
+        restarts.removeAll {
+            !members.contains($0.member) || now.since($0.at).magnitude >= Thresholds.leaderChanges.window
+        }
         changedAt = changedAt.filter { members.contains($0.key) && $0.value <= now }
     }
 
@@ -58,10 +60,10 @@ package struct RestartLog: Sendable {
         for (place, last) in restarts.enumerated() where !last.isPlanned && voters.contains(last.member) {
             places = places.suffix(voters.count - 1) + [place]
             let roll: [Restart] = places.map { restarts[$0] }
-            let start: Moment = roll[0].at.advanced(byMilliseconds: -Self.absenceMilliseconds)
-            let end: Moment = last.at.advanced(byMilliseconds: Self.electionMilliseconds)
+            let start: Moment = roll[0].at.earlier(by: Self.absence)
+            let end: Moment = last.at.later(by: Self.election)
             guard Set(roll.map(\.member)) == voters, end <= now, !failovers.contains(where: (start...end).contains),
-                zip(roll, roll.dropFirst()).allSatisfy({ $1.at - $0.at >= Self.turnMilliseconds }),
+                zip(roll, roll.dropFirst()).allSatisfy({ $1.at.since($0.at) >= Self.turn }),
                 restarts.count(where: { $0.reason == .roll }) < Self.rollLimit * voters.count
             else { continue }
             for member in exchange(&places, with: []) { restarts[member].reason = .roll }

@@ -1,4 +1,7 @@
+import Base
 import QuarterdeckModel
+
+import enum QuarterdeckModel.CallKind
 
 /// The rules for speed. They use levels alone, because an operator attaches after the trouble has begun.
 ///
@@ -9,9 +12,9 @@ struct SpeedRules {
 
     private static let sampleCounts = 3...5
     /// Longer than three calls at the usual timeout.
-    static let maxAgeSeconds: Int64 = 20
+    static let maxAge = TimeSpan.seconds(20)
     /// The calls that have waited for an election end within this time after it.
-    private static let electionSeconds: Int64 = 2
+    private static let electionTail = TimeSpan.seconds(2)
 
     /// The newest sample of a metric is above its threshold.
     private(set) var isSuspicious = false
@@ -25,7 +28,7 @@ struct SpeedRules {
     private let evidence: CauseEvidence
     private let members: [MemberState]
     /// A problem ends only well below its threshold, so that it does not flap.
-    private let percent: Int
+    private let percent: Int64
 
     init(_ history: ClusterHistory, _ thresholds: Thresholds, at now: Moment) {
         (self.history, self.thresholds, self.now) = (history, thresholds, now)
@@ -66,18 +69,23 @@ struct SpeedRules {
 
     /// - Parameter spansElections: an election does not change this metric.
     private func slots(_ keys: [LatencyKey], spansElections: Bool = false) -> [Slot] {
-        let start = spansElections ? nil : history.leaderlessAt.map { $0.second + Self.electionSeconds }
-        let all = history.latency.slots(keys, now.second - Self.maxAgeSeconds..<now.second + 1)
-        return all.filter { $0.histogram.total > 0 && $0.second - $0.span >= start ?? .min }
+        let start = spansElections ? nil : history.leaderlessAt.map { Second($0).later(by: Self.electionTail) }
+        let all = history.latency.slots(keys, Second(now).earlier(by: Self.maxAge)..<Second(now).next)
+        return all.filter { $0.histogram.total > 0 && $0.firstSecond > start ?? .distantPast }
             .suffix(Self.sampleCounts.upperBound)
     }
 
+    private func lowered(_ threshold: TimeSpan) -> TimeSpan { threshold * percent / 100 }
+
     /// nil: it is below the threshold, or not known.
-    private mutating func level(of slots: [Slot], above threshold: Int, _ value: (Slot) -> Int?) -> Int? {
-        let (values, threshold) = (slots.compactMap(value), threshold * percent / 100)
+    private mutating func level(of slots: [Slot], above threshold: TimeSpan, _ value: (Slot) -> TimeSpan?)
+        -> TimeSpan?
+    {
+        let values = slots.compactMap(value)
+        let threshold = lowered(threshold)
         // A metric whose calls have ended must not stay slow.
         guard let last = slots.last, let newest = values.last else { return nil }
-        guard now.second - last.second <= 7 + Int64(newest / 1_000_000) else {
+        guard Second(now).since(last.second) <= .seconds(7) + newest else {
             if newest > threshold { hasOldSlowSamples = true }
             return nil
         }
@@ -92,17 +100,17 @@ struct SpeedRules {
         slots([LatencyKey(what, node: member.id)])
     }
 
-    private func responseTime(of member: MemberState) -> Int? {
+    private func responseTime(of member: MemberState) -> TimeSpan? {
         slots(.status, of: member).compactMap(\.histogram.mean).median
     }
 
     /// About the round trip from here to the nearest member.
-    private var distance: Int {
+    private var distance: TimeSpan {
         let recent = members.flatMap { slots(.status, of: $0).suffix(Self.sampleCounts.lowerBound) }
-        return recent.compactMap(\.histogram.mean).min() ?? 0
+        return recent.compactMap(\.histogram.mean).min() ?? .zero
     }
 
-    private static func text(_ microseconds: Int) -> String { LatencyText.time(microseconds) }
+    private static func text(_ time: TimeSpan) -> String { LatencyText.time(time) }
 
     private func alert(_ rule: Alert.Rule, of member: String?, _ fact: String, _ remedy: String) -> Alert {
         Alert(rule, .warning, subject: member, since: now, reason: fact, remedy: remedy)
@@ -112,13 +120,13 @@ struct SpeedRules {
 
     /// The clients' own times come first. etcd before 3.7 does not report them by default.
     private mutating func slowCalls() -> String? {
-        let (limit, distance) = (thresholds.callMicroseconds, distance)
+        let (limit, distance) = (thresholds.call, distance)
         let probes = slots(members.map { LatencyKey(.ownWrite, node: $0.id) })
         let inCluster = { (slot: Slot) in slot.histogram.mean.map { $0 - distance } }
         // On an idle cluster, only further probes can show a slow disk.
-        _ = level(of: probes, above: min(limit, thresholds.diskMicroseconds), inCluster)
+        _ = level(of: probes, above: min(limit, thresholds.disk), inCluster)
         let probe = level(of: probes, above: limit, inCluster).map {
-            distance < Thresholds.farMicroseconds ? Self.text($0 + distance) : "\(Self.text($0)) in the cluster"
+            distance < Thresholds.farRoundTrip ? Self.text($0 + distance) : "\(Self.text($0)) in the cluster"
         }
         let (writes, reads) = (slowest([.put, .txn, .del]), slowest([.get]))
         // Many quick reads must not hide a few large ones.
@@ -129,11 +137,11 @@ struct SpeedRules {
             ?? reads.map { "Reads take \(Self.text($0))" } ?? lists.max().map { "Some reads take \(Self.text($0))" }
     }
 
-    private mutating func slowest(_ kinds: [CallKind]) -> Int? {
+    private mutating func slowest(_ kinds: [CallKind]) -> TimeSpan? {
         guard let source = history.latency.source, source != .store else { return nil }
         return members.compactMap { member in
             let keys = kinds.map { LatencyKey(.calls($0, source), node: member.id) }
-            return level(of: slots(keys), above: thresholds.callMicroseconds, \.histogram.mean)
+            return level(of: slots(keys), above: thresholds.call, \.histogram.mean)
         }.max()
     }
 
@@ -149,33 +157,37 @@ struct SpeedRules {
         }
     }
 
+    private var diskRule: DiskRule { DiskRule(level: lowered(thresholds.disk)) }
+
     private mutating func slowDisk(of member: MemberState) -> Alert? {
         let name: String = member.name
         let fsyncs: [Slot] = slots(history.latency.keys(.walFsync, nodes: [member.id]), spansElections: true)
-        guard let time = level(of: fsyncs, above: thresholds.diskMicroseconds, \.histogram.mean) else {
+        guard let time = level(of: fsyncs, above: thresholds.disk, \.histogram.mean) else {
             return slowCommits(of: member)
         }
         // A slow disk delays every fsync, and a lack of processor time only some.
-        let isSteady: Bool = fsyncs.count { 2 * ($0.floor ?? 0) >= time } >= Self.sampleCounts.lowerBound
-        let lacksProbes: Bool = !isSteady && !evidence.isProbed(member.id)
+        let isSteady: Bool = fsyncs.count { ($0.floor ?? .zero) * 2 >= time } >= Self.sampleCounts.lowerBound
+        let process: ProcessEvidence = evidence.process(of: member.id)
+        let verdict = diskRule.verdict(on: isSteady ? .steady(time) : .repeated(time), process)
         let hasFault: Bool = history.faults.contains { if case .disk = $0 { true } else { false } }
         let value: String = "(fsync \(Self.text(time)))"
         var found: Alert = alert(.slowFsync, of: name, "\(name)'s disk is slow \(value)", CauseEvidence.diskRemedy)
-        if !hasFault, lacksProbes || evidence.mayBeStarved(member.id, delay: time, isSteady: isSteady) {
-            isUndecided = isUndecided || lacksProbes
+        if !hasFault, verdict != .disk {
+            if !isSteady, !process.isProbed { isUndecided = true }
             let remedy: String = "Look at its CPU limit and its machine's load first, then at its disk."
             found = alert(.slowMember, of: name, "\(name)'s processor or disk is slow \(value)", remedy)
         }
-        if time > Thresholds.fsyncStallMicroseconds.critical { found.severity = .critical }
+        if time > DiskRule.criticalStall { found.severity = .critical }
         return found
     }
 
     private mutating func slowCommits(of member: MemberState) -> Alert? {
         let commits: [Slot] = slots(history.latency.keys(.backendCommit, nodes: [member.id]), spansElections: true)
-        let limit: Int = max(Thresholds.commitStallMicroseconds, thresholds.diskMicroseconds)
-        let time: Int? = level(of: commits, above: limit) { $0.histogram.buckets.last?.lower }
+        let time: TimeSpan? = level(of: commits, above: thresholds.commit) { $0.histogram.buckets.last?.lower }
         guard let time else { return nil }
-        let isStarved: Bool = evidence.mayBeStarved(member.id, delay: time, isSteady: false)
+        // "Database" does not blame the disk, so it needs no probes.
+        let verdict = diskRule.verdict(on: .repeated(time), evidence.process(of: member.id))
+        let isStarved: Bool = verdict == .diskOrProcessor(isStarved: true)
         let part: String = isStarved ? "processor or disk" : "database"
         return alert(
             isStarved ? .slowMember : .slowCommit, of: member.name,
@@ -185,8 +197,9 @@ struct SpeedRules {
 
     /// A long round trip from here to all members is not the cluster's problem, until calls nearly time out.
     private mutating func slowMembers() -> [Alert] {
-        let call = thresholds.callMicroseconds
-        let limit = min(10 * call, (members.compactMap(responseTime).min() ?? 0) + 2 * call)
+        let call = thresholds.call
+        let quickest: TimeSpan = members.compactMap(responseTime).min() ?? .zero
+        let limit: TimeSpan = min(call * 10, quickest + call * 2)
         guard !isOneProcess else { return [] }
         return members.compactMap { member in
             level(of: slots(.status, of: member), above: limit, \.histogram.mean).map {
@@ -201,10 +214,10 @@ struct SpeedRules {
     private mutating func slowNetwork() -> [Alert] {
         let hasFault = history.faults.contains { if case .wire = $0 { true } else { false } }
         guard let leader = history.cluster.leader, members.count > 1, !isOneProcess || hasFault else { return [] }
-        let limit: Int = thresholds.networkMicroseconds
+        let limit: TimeSpan = thresholds.network
         let followers = members.filter { $0.id != leader.id }
         // A slow link delays every message, and a busy member only some.
-        func trip(_ what: LatencyKey.What, _ member: MemberState, rules: inout SpeedRules) -> Int? {
+        func trip(_ what: LatencyKey.What, _ member: MemberState, rules: inout SpeedRules) -> TimeSpan? {
             rules.level(of: rules.slots(what, of: member), above: limit) {
                 $0.histogram.total > 2 ? $0.floor : $0.histogram.mean
             }
@@ -224,16 +237,15 @@ struct SpeedRules {
     /// A round trip includes the work of the members at both ends.
     /// - Parameter isKnown: the user has slowed the network.
     private mutating func slowTrip(
-        _ time: Int, of name: String, _ link: String, _ ends: [MemberState], isKnown: Bool
+        _ time: TimeSpan, of name: String, _ link: String, _ ends: [MemberState], isKnown: Bool
     ) -> Alert {
         let voters: [MemberState] = ends.filter { $0.role != .learner }
-        let trips: [Int] = ends.filter { $0.name == name }.flatMap { slots(.confirmation, of: $0) }
+        let trips: [TimeSpan] = ends.filter { $0.name == name }.flatMap { slots(.confirmation, of: $0) }
             .compactMap(\.histogram.mean)
-        let isSteady: Bool = trips.allSatisfy { 4 * abs($0 - time) <= time }
-        let starved: [String] = voters.filter { evidence.mayBeStarved($0.id, delay: time, isSteady: isSteady) }
-            .map(\.name)
+        let isSteady: Bool = trips.allSatisfy { ($0 - time).magnitude * 4 <= time }
+        let starved: [String] = starved(among: voters, delay: time, isSteady: isSteady)
         let busy: [String] = voters.filter { evidence.hasSlowStorage($0.id, delay: time) }.map(\.name)
-        let lacksProbes: Bool = !voters.allSatisfy { evidence.isProbed($0.id) }
+        let lacksProbes: Bool = !voters.allSatisfy { evidence.process(of: $0.id).isProbed }
         var candidates: [String] = []
         if !starved.isEmpty || lacksProbes { candidates.append(Self.part("processor", of: starved)) }
         if !busy.isEmpty { candidates.append(Self.part("storage", of: busy)) }
@@ -247,13 +259,17 @@ struct SpeedRules {
             "Look at the members' CPU limits, load and disks first, then at the network between them.")
     }
 
+    private func starved(among members: [MemberState], delay: TimeSpan, isSteady: Bool) -> [String] {
+        members.filter { evidence.process(of: $0.id).mayBeStarved(delay: delay, isSteady: isSteady) }.map(\.name)
+    }
+
     private static func part(_ noun: String, of names: [String]) -> String {
         names.count == 1 ? "\(names[0])'s \(noun)" : "some \(noun)"
     }
 
     /// A follower's linearizable read needs a round trip to the leader.
-    private mutating func slowReads(at member: MemberState) -> (String, Int)? {
-        level(of: slots(.confirmation, of: member), above: thresholds.networkMicroseconds, \.histogram.mean)
+    private mutating func slowReads(at member: MemberState) -> (String, TimeSpan)? {
+        level(of: slots(.confirmation, of: member), above: thresholds.network, \.histogram.mean)
             .map { (member.name, $0) }
     }
 
@@ -269,9 +285,7 @@ struct SpeedRules {
         }
         guard isOneProcess, history.faults.isEmpty else {
             let remedy = "Look at the members' processors, and at the parts of a call in Latency."
-            let delay: Int = thresholds.callMicroseconds
-            let late: [String] = members.filter { evidence.mayBeStarved($0.id, delay: delay, isSteady: true) }
-                .map(\.name)
+            let late: [String] = starved(among: members, delay: thresholds.call, isSteady: true)
             let suspicion: String = "\(Format.list(late)) may lack processor time"
             return alert(.slowCalls, of: nil, late.isEmpty ? "the metrics show no cause" : suspicion, remedy)
         }
@@ -280,7 +294,7 @@ struct SpeedRules {
 
     /// The heaviest client where the client statistics know it, or else the traffic of all.
     private var heavyLoad: (text: String, bytes: Int)? {
-        let (latency, recent) = (history.latency, now.second - 10..<now.second)
+        let (latency, recent) = (history.latency, Second(now).preceding(.seconds(10)))
         var loads: [(text: String, bytes: Int)] = []
         for program in latency.programs.keys.sorted() {
             for (verb, kinds) in [("reads", [CallKind.get]), ("writes", [.put, .txn])] {

@@ -4,31 +4,29 @@ import QuarterdeckModel
 /// The levels from which a metric is a problem. The user can change the first three.
 package struct Thresholds: Hashable, Sendable {
     /// etcd logs a request that takes longer (`--warning-apply-duration`).
-    package var callMicroseconds = 100_000
-    /// A write waits for the fsync that is under way, and then for its own.
-    package var diskMicroseconds = 50_000
+    package var call = TimeSpan.milliseconds(100)
+    package var disk = DiskRule.defaultLevel
     /// etcd's tuning guide wants a round trip within a heartbeat interval, and this is its default.
-    package var networkMicroseconds = 100_000
+    package var network = TimeSpan.milliseconds(100)
 
     // MARK: Values that screens highlight. They are not problems.
 
     /// etcd's FAQ recommends this for the 99th percentile.
-    package static let goodFsyncMicroseconds = 10_000
+    package static let goodFsync = TimeSpan.milliseconds(10)
     /// A call or a round trip. Within one data centre, both take less.
-    package static let highLatencyMicroseconds = 20_000
+    package static let highLatency = TimeSpan.milliseconds(20)
     /// A member is fewer entries behind under any load.
     package static let highLagEntries: UInt64 = 20
 
     // MARK: From etcd's alert rules (contrib/mixin)
 
-    /// Of the 99th percentile.
-    package static let fsyncStallMicroseconds = (warning: 500_000, critical: 1_000_000)
-    package static let commitStallMicroseconds = 250_000
-    package static let roundTripMicroseconds = 150_000
-    static let leaderChanges = (count: 4, milliseconds: Int64(15 * 60_000))
+    /// Of the 99th percentile. `DiskRule` has the levels for fsyncs.
+    package static let commitStall = TimeSpan.milliseconds(250)
+    package static let roundTrip = TimeSpan.milliseconds(150)
+    static let leaderChanges = (count: 4, window: TimeSpan.minutes(15))
     static let failedProposalsPerSecond = 5
     /// A database that will reach its quota within this time grows too fast.
-    static let growthMilliseconds: Int64 = 4 * 3_600_000
+    static let growthHorizon = TimeSpan.minutes(4 * 60)
     /// Unused space in a smaller database is not worth a defragmentation.
     package static let smallDatabaseBytes: Int64 = 100 << 20
 
@@ -48,7 +46,7 @@ package struct Thresholds: Hashable, Sendable {
     /// From this share of the quota on there is something to do before writes are refused.
     static let fullPercent: Int64 = 80
     /// From this round trip on, the console's own link is shown apart from the cluster's times.
-    static let farMicroseconds = 5_000
+    static let farRoundTrip = TimeSpan.milliseconds(5)
     /// etcd's own rule is critical from here on.
     static let nearlyFullPercent: Int64 = 95
     /// A member that is further behind than this is worth a line.
@@ -56,9 +54,9 @@ package struct Thresholds: Hashable, Sendable {
     /// etcd keeps this many entries for members that are behind. After that it has to send a snapshot.
     package static let keptEntries: UInt64 = 5_000
     /// etcd itself complains about more than a second between two members.
-    static let clockLimitMilliseconds: Int64 = 1_000
+    static let clockLimit = TimeSpan.seconds(1)
     /// Longer than the usual retention of automatic compaction.
-    static let compactionMilliseconds: Int64 = 12 * 3_600_000
+    static let compactionAge = TimeSpan.minutes(12 * 60)
     static let manyRevisions: Int64 = 10_000
     /// etcd's own log warns from this share of its open files on.
     package static let descriptorPercent = 80
@@ -71,34 +69,36 @@ extension Thresholds {
     /// recordings store their findings. Commits and round trips use etcd's alert rules.
     package enum Findings {
         /// Heartbeats are this far apart.
-        package static let fsyncMicroseconds = 100_000
+        package static let fsync = TimeSpan.milliseconds(100)
         /// The recorder's reads are half a second apart, so each stall of a second delays one of them by this much.
-        package static let harmfulReadMilliseconds: Int64 = 500
+        package static let harmfulRead = TimeSpan.milliseconds(500)
         /// Shorter reads count if so many of them come within five seconds.
-        package static let slowReads = (milliseconds: Int64(250), count: 4)
+        package static let slowReads = (duration: TimeSpan.milliseconds(250), count: 4)
         /// A ping needs neither the member's disk nor its peers.
-        package static let pingMilliseconds: Int64 = 150
+        package static let ping = TimeSpan.milliseconds(150)
         /// The wait of a client's calls, in a member's client statistics.
-        package static let clientStallMicroseconds: Int64 = 800_000
+        package static let clientStall = TimeSpan.milliseconds(800)
     }
 }
 
 extension Thresholds {
     /// The levels from which trouble that comes and goes is a problem.
     enum Recurrence {
-        /// Two occurrences with this much stalled time are a problem, if they are at most `gapMilliseconds` apart.
-        static let longMilliseconds: Int64 = 500
+        /// Two occurrences with this much stalled time are a problem, if they are at most `gap` apart.
+        static let long = TimeSpan.milliseconds(500)
         /// A period of two minutes, as an exporter sees it that is scraped once a minute.
-        static let gapMilliseconds: Int64 = 200_000
+        static let gap = TimeSpan.seconds(200)
         /// Shorter occurrences must be this frequent.
-        static let frequent: (count: Int, milliseconds: Int64) = (3, 60_000)
+        static let frequent = (count: 3, window: TimeSpan.minutes(1))
 
         /// A problem stays for three of its periods.
-        static func keptMilliseconds(period: Int64) -> Int64 { (3 * period).clamped(to: 60_000...360_000) }
+        static func kept(period: TimeSpan) -> TimeSpan { (period * 3).clamped(to: .minutes(1) ... .minutes(6)) }
     }
 
     /// A shorter wait is not a stall.
-    var stallMilliseconds: Int64 { Int64(2 * callMicroseconds / 1_000) }
+    var stall: TimeSpan { call * 2 }
+    /// A longer backend commit is slow.
+    var commit: TimeSpan { max(Self.commitStall, disk) }
 }
 
 extension Thresholds {
@@ -111,12 +111,13 @@ extension Thresholds {
         self.init()
         for item in text.split(separator: ",") {
             let parts = item.split(separator: "=").map { $0.filter { !$0.isWhitespace }.lowercased() }
-            guard parts.count == 2, let milliseconds = Written.milliseconds(parts[1]), (1...3_600_000) ~= milliseconds
+            guard parts.count == 2, let level = Written.milliseconds(parts[1]).map(TimeSpan.milliseconds),
+                level > .zero, level <= .minutes(60)
             else { throw Mistake(description: "\"\(item)\" is not a level from 1ms to 1h, such as call=300ms") }
             switch parts[0] {
-            case "call": callMicroseconds = Int(milliseconds) * 1_000
-            case "disk": diskMicroseconds = Int(milliseconds) * 1_000
-            case "network": networkMicroseconds = Int(milliseconds) * 1_000
+            case "call": call = level
+            case "disk": disk = level
+            case "network": network = level
             default: throw Mistake(description: "\"\(parts[0])\" is not call, disk or network")
             }
         }

@@ -42,11 +42,11 @@ import Testing
                 edit(&sample)
                 history.receive(.cluster(cluster), at: now)
                 history.receive(.metrics([sample]), at: now)
-                history.record(.status, of: 2, microseconds: linkMilliseconds * 1_000, at: now)
-                for (what, time) in probes { history.record(what, of: 1, microseconds: time * 1_000, at: now) }
+                history.record(.status, of: 2, took: .milliseconds(Int64(linkMilliseconds)), at: now)
+                for (what, time) in probes { history.record(what, of: 1, took: .milliseconds(Int64(time)), at: now) }
                 for member in cluster.members {
                     let wait: Int = linkMilliseconds + (member.id == 1 ? processMilliseconds : 0)
-                    history.record(.localCall, of: member.id, microseconds: wait * 1_000, at: now)
+                    history.record(.localCall, of: member.id, took: .milliseconds(Int64(wait)), at: now)
                 }
                 trouble.take(sample, history)
                 cluster.metricAlerts = Assessment(history, thresholds, trouble: trouble, at: now).alerts

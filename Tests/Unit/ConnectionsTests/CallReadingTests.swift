@@ -23,7 +23,7 @@ import Testing
             }.joined()
         }
         #expect(sample.calls?.mapValues(\.counts) == ["put": [0, 10, 0], "get": [0, 10, 0], "lease": [0, 20, 0]])
-        #expect(sample.calls?["put"]?.mean == 7_000 && sample.storeWork == nil)
+        #expect(sample.calls?["put"]?.mean == .milliseconds(7) && sample.storeWork == nil)
     }
 
     @Test func theStoresPartIsNotTakenForTheWholeCall() {
@@ -46,7 +46,7 @@ import Testing
                 + requests("Range", success: false, count: count)
         }
         #expect(sample.calls?.mapValues(\.total) == ["put": 10, "get": 20])
-        #expect(sample.calls?["get"]?.mean == 7_000)
+        #expect(sample.calls?["get"]?.mean == .milliseconds(7))
     }
 
     @Test func anIdleEtcd37IsKnownToTimeWholeCalls() {

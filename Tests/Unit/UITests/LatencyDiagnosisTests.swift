@@ -1,3 +1,4 @@
+import Base
 import Foundation
 import Testing
 
@@ -60,8 +61,14 @@ import Testing
             history.handle(event, cluster: state, at: Moment(milliseconds: second * 1_000))
         }
 
-        var diagnosis: LatencyDiagnosis { .foremost(history, cluster: state, at: second) }
+        var now: Second { LatencyDiagnosisTests.second(second) }
+        var diagnosis: LatencyDiagnosis { .foremost(history, cluster: state, at: now) }
         var text: LatencyText { LatencyText(diagnosis, history, zone: 0) }
+    }
+
+    private static func second(_ number: Int64) -> Second { Second(Moment(milliseconds: number * 1_000)) }
+    private static func seconds(_ numbers: Range<Int64>) -> Range<Second> {
+        second(numbers.lowerBound)..<second(numbers.upperBound)
     }
 
     private static let parts: [Trouble: LatencySuspect.Kind] = [
@@ -78,7 +85,7 @@ import Testing
             var random = Seeded(seed)
             var run = Run(engine, members: round % 2 == 0 ? 3 : 5, seed: seed)
             run.play(seconds: .random(in: 4...9, using: &random))
-            let (usual, since) = (run.means, run.second)
+            let (usual, since) = (run.means, run.now)
             run.begin(trouble, .random(in: 12_000...90_000, using: &random))
             let hasDecoy = round >= 2 && ![.leaderDisk, .oneLink].contains(trouble)
             if hasDecoy { run.begin(.oneFollowerDisk, 150_000) }
@@ -104,9 +111,9 @@ import Testing
             }
             return .timings(timings)
         }
-        func time(_ kind: LatencySuspect.Kind) -> Int? { run.diagnosis.suspects.first { $0.kind == kind }?.now }
-        #expect(time(.link).map { $0 / 1_000 } == 150)
-        #expect(time(.process).map { $0 / 1_000 } == 0)
+        func time(_ kind: LatencySuspect.Kind) -> TimeSpan? { run.diagnosis.suspects.first { $0.kind == kind }?.now }
+        #expect(time(.link)?.milliseconds == 150)
+        #expect(time(.process)?.milliseconds == 0)
     }
 
     @Test func twoCausesShareTheAddedTimeWithTheUnexplainedRest() {
@@ -128,13 +135,13 @@ import Testing
     @Test func aSlowdownEndsAndTheCursorStillFindsIt() throws {
         var run = Run(.ours)
         run.play(seconds: 6)
-        let since = run.second
+        let since = run.now
         run.begin(.allLinks, 40_000)
         run.play(seconds: 5)
         run.begin(.allLinks, -40_000)
         run.play(seconds: 3)
-        #expect(!run.diagnosis.isSlower && run.diagnosis.earlier?.seconds == since..<since + 5)
-        let past = LatencyDiagnosis.foremost(run.history, cluster: run.state, at: run.second, cursor: since..<since + 1)
+        #expect(!run.diagnosis.isSlower && run.diagnosis.earlier?.seconds == since..<since.later(by: .seconds(5)))
+        let past = LatencyDiagnosis.foremost(run.history, cluster: run.state, at: run.now, cursor: since..<since.next)
         #expect(past.causes.map(\.kind) == [.network])
     }
 
@@ -146,7 +153,7 @@ import Testing
         if hangs { run.handle(event) }
         run.second += seconds
         let (diagnosis, text) = (run.diagnosis, run.text.measurement(isPast: false)[0])
-        #expect(diagnosis.meanNow == nil && diagnosis.meanBefore != nil && diagnosis.suspects.last?.now == 0)
+        #expect(diagnosis.meanNow == nil && diagnosis.meanBefore != nil && diagnosis.suspects.last?.rateNow == 0)
         #expect(text.hasPrefix(hangs ? "No puts have been answered for \(seconds) s" : "No puts were measured since"))
         #expect(text.hasSuffix("has waited \(seconds) s.") == hangs)
     }
@@ -173,32 +180,36 @@ import Testing
     /// - Parameter means: the milliseconds of each second. 0: no call has ended.
     private static func slowdowns(_ means: [(milliseconds: Int, seconds: Int)]) -> [Slowdown] {
         let all: [Int] = means.flatMap { Array(repeating: $0.milliseconds * 1_000, count: $0.seconds) }
-        return Slowdown.all(in: all.enumerated().filter { $0.element > 0 }.map { (Int64($0.offset), $0.element) })
+        let levels: [Slowdown.Level] = all.enumerated().filter { $0.element > 0 }.map {
+            (second(Int64($0.offset)), .microseconds(Int64($0.element)))
+        }
+        return Slowdown.all(in: levels)
     }
 
     @Test func aStallIsDatedFromItsStart() {
         let found = Self.slowdowns([(10, 10), (0, 7), (7_050, 1), (10, 3)]).map(\.seconds)
-        #expect(found == [10..<18])
+        #expect(found == [Self.seconds(10..<18)])
     }
 
     @Test(arguments: [10, 60])
     func aSecondSlowdownHasItsOwnStartAndACleanTimeBefore(between: Int) throws {
         let found = Self.slowdowns([(10, 10), (220, 10), (between, 10), (880, 5)])
         let last = try #require(found.last)
-        #expect(found.count == 2 && last.seconds == 30..<35 && !last.before.overlaps(10..<20))
+        #expect(
+            found.count == 2 && last.seconds == Self.seconds(30..<35) && !last.before.overlaps(Self.seconds(10..<20)))
     }
 
     @Test func aSmallLoadCanGrow() {
-        #expect(LatencySuspect(kind: .load, before: 1, now: 20).hasGrown)
+        #expect(LatencySuspect(kind: .load, rateBefore: 1, rateNow: 20).hasGrown)
     }
 
     @Test func tracesAreMentionedBesideTheStoresPart() throws {
         var run = Run(.etcdBasic)
         run.play(seconds: 5)
-        let seconds = run.second - 10..<run.second
+        let seconds = run.now.preceding(.seconds(10))
         #expect(run.text.traces(in: seconds).isEmpty)
         var line = LogLine(
-            at: Moment(milliseconds: seconds.lowerBound * 1_000), node: run.cluster.leader, level: .info,
+            at: seconds.lowerBound.start, node: run.cluster.leader, level: .info,
             part: "", text: "")
         line.trace = LoggedTrace(message: "trace[7] put", fields: [("duration", "220ms")])
         run.handle(.logs([line]))
@@ -242,7 +253,7 @@ import Testing
         let events = run.cluster.play(second: run.second)
         for event in events + events { run.history.handle(event, cluster: run.state, at: Moment(milliseconds: 0)) }
         let key = LatencyKey(.calls(.put, .ledger), node: run.cluster.leader)
-        #expect(run.history.sum([key], 0..<Int64.max)?.histogram.total == 6)
+        #expect(run.history.sum([key], Second.epoch..<Second.distantFuture)?.histogram.total == 6)
     }
 
     @Test func aSlowCallOpensIntoItsWay() throws {
@@ -252,13 +263,14 @@ import Testing
         run.begin(.leaderDisk, 5_000)
         run.play(seconds: 1)
         let put = try #require(run.history.slow.all.first { $0.kind == .put })
-        #expect(put.microseconds == run.cluster.stopwatch.filter { $0.kind == .put }.map(\.microseconds).max())
+        let longest = try #require(run.cluster.stopwatch.filter { $0.kind == .put }.map(\.microseconds).max())
+        #expect(put.took == .microseconds(Int64(longest)))
         let names = Dictionary(uniqueKeysWithValues: run.state.members.map { ($0.id, $0.name) })
         let steps = try #require(put.steps(voters: run.cluster.members) { names[$0]! })
         let titles = ["queue on n3", "log write on n3", "answer of n1", "answer of n2", "apply on n3", "reply"]
         #expect(steps.map(\.title) == titles)
-        #expect(steps[2].length == nil && steps[3].length ?? 0 > 15_000)
-        #expect(steps[5].start + (steps[5].length ?? 0) == put.microseconds)
+        #expect(steps[2].length == nil && steps[3].length ?? .zero > .milliseconds(15))
+        #expect(steps[5].start + (steps[5].length ?? .zero) == put.took)
         #expect(run.history.slow.all.allSatisfy { $0.trace != nil })
     }
 
@@ -318,16 +330,17 @@ import Testing
         #expect(sum == TimedCluster.histogram(all) && sum.counts.reduce(0, +) == all.count)
         for share in [0.01, 0.5, 0.9, 0.99, 1] {
             let exact = all.sorted()[Int((share * Double(all.count)).rounded(.up)) - 1]
-            #expect(sum.quantile(share)! >= exact && abs(sum.estimate(share)! - exact) * 100 <= exact * 19)
+            let estimate = Int(sum.estimate(share)!.microseconds)
+            #expect(sum.quantile(share)! >= exact && abs(estimate - exact) * 100 <= exact * 19)
         }
     }
 
     @Test func seriesAreBoundedAndTakeSecondsInAnyOrder() {
         var series = LatencySeries()
         let histogram = TimedCluster.histogram([900, 900, 900])
-        for second in 0..<Int64(5_000) { series.add(.init(second: second ^ 1, histogram: histogram)) }
+        for second in 0..<Int64(5_000) { series.add(.init(second: Self.second(second ^ 1), histogram: histogram)) }
         #expect(series.fine.count <= 602 && series.coarse.count <= 902)
-        #expect(series.slots(4_990..<5_000).map(\.second) == Array(4_990..<5_000))
-        #expect(series.slots(3_000..<5_000).reduce(0) { $0 + $1.histogram.total } == 6_000)
+        #expect(series.slots(Self.seconds(4_990..<5_000)).map(\.second) == Array(Self.seconds(4_990..<5_000)))
+        #expect(series.slots(Self.seconds(3_000..<5_000)).reduce(0) { $0 + $1.histogram.total } == 6_000)
     }
 }

@@ -268,8 +268,8 @@ extension Sample {
             toleranceMilliseconds: nil)
         session.tell(.events([ClusterEvent(id: 901, at: now, kind: elected)]))
         func reason(secondsAgo: Int64) -> String {
-            let start = now.microseconds - secondsAgo * 1_000_000
-            let call = SlowCall(at: start, microseconds: 900_000, kind: .put, operation: "put", key: Key("k"))
+            let start = now.earlier(by: .seconds(secondsAgo))
+            let call = SlowCall(at: start, took: .milliseconds(900), kind: .put, operation: "put", key: Key("k"))
             return session.model.latencyScreen.reason(of: call)
         }
         #expect(reason(secondsAgo: 1) == "no leader until n3 was elected" && reason(secondsAgo: 5).isEmpty)

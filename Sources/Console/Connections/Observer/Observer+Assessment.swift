@@ -37,12 +37,12 @@ extension Observer {
     mutating func recordStall(in response: ProbeResponse, to probe: Probe) {
         guard let sentAt = schedule.sentAt(probe), sentAt <= now else { return }
         if let resumedAt, sentAt < resumedAt, resumedAt <= now { return }
-        let took: Int64 = now - sentAt
-        func record(_ sign: TroubleHistory.Sign, at endpoint: Endpoint, _ milliseconds: Int64?) {
-            guard milliseconds != nil || took >= Self.intervalMilliseconds / 2,
+        let took: TimeSpan = now.since(sentAt)
+        func record(_ sign: TroubleHistory.Sign, at endpoint: Endpoint, _ measured: TimeSpan?) {
+            guard measured != nil || took >= .milliseconds(Self.intervalMilliseconds / 2),
                 let member = directory.members.first(where: { directory.lastEndpoints[$0.id] == endpoint })
             else { return }
-            trouble.take(sign, of: member.id, milliseconds: milliseconds ?? took, history, at: now)
+            trouble.take(sign, of: member.id, took: measured ?? took, history, at: now)
         }
         switch (probe, response) {
         case (.status(let endpoint), .status(let outcome)):
@@ -52,9 +52,9 @@ extension Observer {
         case (.commit(let endpoint), .commit(let outcome)), (.timedCommit(let endpoint), .commit(let outcome)):
             record(.commit, at: endpoint, outcome.failure == nil ? took : nil)
         case (.timing(let endpoint, let withRead), .timing(let local, let read)):
-            record(.process, at: endpoint, local.map { Int64($0 / 1_000) })
+            record(.process, at: endpoint, local.map { .milliseconds(Int64($0 / 1_000)) })
             guard withRead, let local else { return }
-            record(.confirmation, at: endpoint, read.map { Int64(max(0, $0 - local) / 1_000) })
+            record(.confirmation, at: endpoint, read.map { .milliseconds(Int64(max(0, $0 - local) / 1_000)) })
         default: break
         }
     }
@@ -89,7 +89,7 @@ extension Observer {
         }
         // A member that the user defragments or restarts may be slow.
         guard let member = directory[timed.endpoint]?.member, evidence.excusedUntil[member] == nil else { return }
-        history.record(timed.what, of: member, microseconds: Int(now - sentAt) * 1_000, at: now)
+        history.record(timed.what, of: member, took: now.since(sentAt), at: now)
     }
 
     /// A healthy cluster gets none of these: each commit costs every member an fsync.

@@ -30,13 +30,15 @@ public struct LatencyHistogram: Hashable, Codable, Sendable {
     public var total: Int { filled.reduce(0, +) }
     /// Its buckets are a server's, and too wide for more than an upper bound.
     package var isRough: Bool { boundsMicroseconds != Self.fineBounds }
-    package var mean: Int? { total > 0 ? Int(sumMicroseconds / Int64(total)) : nil }
+    package var sum: TimeSpan { .microseconds(sumMicroseconds) }
+    /// In whole microseconds.
+    package var mean: TimeSpan? { total > 0 ? .microseconds(sumMicroseconds / Int64(total)) : nil }
 
     /// The buckets that have records. The one above the last bound has no upper bound.
-    package var buckets: [(lower: Int, upper: Int?, count: Int)] {
-        let bounds = boundsMicroseconds
+    package var buckets: [(lower: TimeSpan, upper: TimeSpan?, count: Int)] {
+        let bounds = boundsMicroseconds.lazy.map { TimeSpan.microseconds(Int64($0)) }
         return zip(first..., filled).filter { $1 > 0 && $0 <= bounds.count }.map { index, count in
-            (index > 0 ? bounds[index - 1] : 0, index < bounds.count ? bounds[index] : nil, count)
+            (index > 0 ? bounds[index - 1] : .zero, index < bounds.count ? bounds[index] : nil, count)
         }
     }
 
@@ -75,9 +77,12 @@ public struct LatencyHistogram: Hashable, Codable, Sendable {
     /// empty.
     public func quantile(_ share: Double) -> Int? { place(of: share).map { $0.upper } }
 
+    /// The same, as a span.
+    package func upperBound(_ share: Double) -> TimeSpan? { quantile(share).map { .microseconds(Int64($0)) } }
+
     /// The same, interpolated within its bucket.
-    package func estimate(_ share: Double) -> Int? {
-        place(of: share).map { $0.lower + Int(Double($0.upper - $0.lower) * $0.fraction) }
+    package func estimate(_ share: Double) -> TimeSpan? {
+        place(of: share).map { .microseconds(Int64($0.lower) + Int64(Double($0.upper - $0.lower) * $0.fraction)) }
     }
 
     private func place(of share: Double) -> (lower: Int, upper: Int, fraction: Double)? {

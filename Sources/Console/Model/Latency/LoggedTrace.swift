@@ -5,6 +5,8 @@ package struct LoggedTrace: Hashable, Codable, Sendable {
     package struct Step: Hashable, Codable, Sendable {
         package var title: String
         package var microseconds: Int
+
+        package var duration: TimeSpan { .microseconds(Int64(microseconds)) }
     }
 
     private static let stepLimit = 8
@@ -19,6 +21,8 @@ package struct LoggedTrace: Hashable, Codable, Sendable {
     @Masked package var key: String
     package var microseconds: Int
     package var steps: [Step]
+
+    package var duration: TimeSpan { .microseconds(Int64(microseconds)) }
 
     /// Whether it is the periodic read of a console or a recorder.
     package var isProbe: Bool { key == "quarterdeck/read-check" }

@@ -12,6 +12,9 @@ public struct MemberTiming: Hashable, Codable, Sendable {
         (self.localMicroseconds, self.readMicroseconds) = (localMicroseconds, readMicroseconds)
     }
 
+    package var local: TimeSpan { .microseconds(Int64(localMicroseconds)) }
+    package var read: TimeSpan? { readMicroseconds.map { .microseconds(Int64($0)) } }
+
     var bounded: MemberTiming {
         MemberTiming(
             node: node, at: at.bounded, localMicroseconds: localMicroseconds.clamped(to: Bounds.count),

@@ -1,9 +1,12 @@
+import Base
 import QuarterdeckModel
+
+import enum QuarterdeckModel.CallKind
 
 /// A model of the time that a call waits for: the metrics of the members, and Raft's majority. It computes how much
 /// longer each suspect makes the calls. A follower that the majority does not need adds nothing.
 struct CallPath {
-    private typealias Levels = [MemberID: Int]
+    private typealias Levels = [MemberID: TimeSpan]
 
     /// One metric of each member.
     private struct Metric {
@@ -11,8 +14,9 @@ struct CallPath {
         var before: Levels = [:]
         var now: Levels = [:]
 
-        func growth(of member: MemberID) -> Int {
-            LatencySuspect.hasGrown(before[member], now[member]) ? (now[member] ?? 0) - (before[member] ?? 0) : 0
+        func growth(of member: MemberID) -> TimeSpan {
+            guard let before = before[member], let now = now[member] else { return .zero }
+            return LatencySuspect.hasGrown(before, now) ? now - before : .zero
         }
 
         /// The levels without growth, and with it. Noise does not count as growth.
@@ -28,8 +32,8 @@ struct CallPath {
     private let scope: LatencyScope
     private let source: CallSource?
     private let cluster: ClusterState
-    private let before: Range<Int64>
-    private let now: Range<Int64>
+    private let before: Range<Second>
+    private let now: Range<Second>
     private let leader: MemberID
     /// The voters that run, without the leader.
     private let followers: [MemberID]
@@ -43,11 +47,11 @@ struct CallPath {
 
     init(
         _ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], source: CallSource?,
-        cluster: ClusterState, before: Range<Int64>, now: Range<Int64>
+        cluster: ClusterState, before: Range<Second>, now: Range<Second>
     ) {
         (self.history, self.scope, self.source, self.cluster) = (history, scope, source, cluster)
         (self.before, self.now) = (before, now)
-        let leader = history.leader(at: now.upperBound - 1) ?? cluster.members.first?.id ?? 0
+        let leader = history.leader(at: now.upperBound.previous) ?? cluster.members.first?.id ?? 0
         self.leader = leader
         let voters = cluster.members.filter { $0.role != .learner }
         followers = voters.filter { $0.id != leader && $0.isUp }.map(\.id)
@@ -67,8 +71,8 @@ struct CallPath {
         shares = used.isEmpty ? [(scope.node ?? leader, 1)] : used.map { ($0.key, $0.value / total) }
     }
 
-    /// - Parameter added: the microseconds that a call takes longer.
-    func suspects(sharing added: Int) -> [LatencySuspect] {
+    /// - Parameter added: the time that a call takes longer.
+    func suspects(sharing added: TimeSpan) -> [LatencySuspect] {
         let disks = metric { history.keys(.walFsync, nodes: [$0])[0] }
         let (applies, reads) = (metric(.stage(.apply)), metric(.reading))
         let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
@@ -76,15 +80,16 @@ struct CallPath {
         let link = isProbed ? takeLink(from: &processes) : nil
         let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
         let trips = trips
-        let network = network(trips, disks: disks, processes: processes, besides: others.max() ?? 0)
+        let network = network(trips, disks: disks, processes: processes, besides: others.max() ?? .zero)
         var parts = [
             network, disk(disks, trips: trips.usual),
             store(.apply, applies, counts: !isRead), store(.read, reads, counts: scope.subject == .calls(.get)),
             process(processes, disks: disks, isProbed: isProbed),
         ]
         if let link {
-            parts[parts.count - 1].suspect.linkMicroseconds = link.now ?? 0
-            parts.append((link, scope.subject == .ownReads ? max(0, (link.now ?? 0) - (link.before ?? 0)) : 0))
+            parts[parts.count - 1].suspect.link = link.now ?? .zero
+            let growth = max(.zero, (link.now ?? .zero) - (link.before ?? .zero))
+            parts.append((link, scope.subject == .ownReads ? growth : .zero))
         }
         let waitsForLog = served(applies).owners.allSatisfy { disks.growth(of: $0) * 3 > applies.growth(of: $0) }
         if !isEtcd, waitsForLog, let index = parts.firstIndex(where: { $0.suspect.kind == .apply }),
@@ -95,13 +100,13 @@ struct CallPath {
         for index in parts.indices {
             let isStore = parts[index].suspect.kind == .apply || parts[index].suspect.kind == .read
             let isInCalls = isStore || source != .store || scope.subject == .ownReads
-            if !isInCalls || !parts[index].suspect.hasGrown { parts[index].adds = 0 }
+            if !isInCalls || !parts[index].suspect.hasGrown { parts[index].adds = .zero }
         }
         if case .members = scope.subject { return parts.map(\.suspect) + [load] }
-        let whole = max(added, parts.reduce(0) { $0 + $1.adds })
+        let whole = max(added.microseconds, parts.reduce(0) { $0 + $1.adds.microseconds })
         return parts.map { part in
             var suspect = part.suspect
-            let percent = added > 0 ? part.adds * 100 / whole : 0
+            let percent = added > .zero ? Int(part.adds.microseconds * 100 / whole) : 0
             suspect.percent = percent >= Self.leastPercent ? percent : 0
             return suspect
         } + [load]
@@ -110,24 +115,29 @@ struct CallPath {
     // MARK: The model
 
     /// The mean wait of the calls for disks and links.
-    private func wait(disks: Levels, trips: Levels) -> Int {
-        func ranked(_ times: [Int], _ place: Int) -> Int { place > 0 ? times.sorted().prefix(place).last ?? 0 : 0 }
-        let own = disks[leader] ?? 0
-        let answers = followers.map { (trips[$0] ?? 0) + (isRead && !isEtcd ? 0 : disks[$0] ?? 0) }
+    private func wait(disks: Levels, trips: Levels) -> TimeSpan {
+        func ranked(_ times: [TimeSpan], _ place: Int) -> TimeSpan { times.sorted().prefix(place).last ?? .zero }
+        let own = disks[leader] ?? .zero
+        let answers = followers.map { (trips[$0] ?? .zero) + (isRead && !isEtcd ? .zero : disks[$0] ?? .zero) }
         let agreed =
-            isEtcd ? max(own, ranked(answers, needed)) : ranked(answers + [isRead ? 0 : own], needed + 1)
-        let mean: Double = shares.reduce(0) { sum, part in
+            isEtcd ? max(own, ranked(answers, needed)) : ranked(answers + [isRead ? .zero : own], needed + 1)
+        return meanOfCalls { member in
             // A member applies only the entries that its own log has.
-            let forwarded = part.member == leader ? 0 : trips[part.member] ?? 0
-            return sum + part.share * Double(max(agreed + forwarded, disks[part.member] ?? 0))
+            let forwarded = member == leader ? .zero : trips[member] ?? .zero
+            return max(agreed + forwarded, disks[member] ?? .zero)
         }
-        return Int(mean)
+    }
+
+    /// Weights the time at each member by its share of the calls.
+    private func meanOfCalls(_ time: (MemberID) -> TimeSpan) -> TimeSpan {
+        let mean: Double = shares.reduce(0) { $0 + $1.share * Double(time($1.member).microseconds) }
+        return .microseconds(Int64(mean))
     }
 
     private func metric(_ what: LatencyKey.What) -> Metric { metric { LatencyKey(what, node: $0) } }
 
     private func metric(
-        of part: (LatencySeries.Slot) -> Int? = \.histogram.mean, _ key: (MemberID) -> LatencyKey
+        of part: (LatencySeries.Slot) -> TimeSpan? = \.histogram.mean, _ key: (MemberID) -> LatencyKey
     ) -> Metric {
         var metric = Metric()
         for member in cluster.members.map(\.id) {
@@ -157,30 +167,33 @@ struct CallPath {
     }
 
     /// The members whose growth makes the calls wait. Without any: those that have grown, or else `fallback`.
-    private func owners(_ metric: Metric, fallback: [MemberID], wait: (Levels) -> Int) -> [MemberID] {
-        let grown = cluster.members.map(\.id).filter { metric.growth(of: $0) > 0 }
+    private func owners(_ metric: Metric, fallback: [MemberID], wait: (Levels) -> TimeSpan) -> [MemberID] {
+        let grown = cluster.members.map(\.id).filter { metric.growth(of: $0) > .zero }
         let added = wait(metric.grown) - wait(metric.usual)
-        guard added >= 500 else { return fallback }
+        guard added >= LatencySuspect.leastGrowth else { return fallback }
         let needed = grown.filter { member in
             var without = metric.grown
             without[member] = metric.usual[member]
-            return (wait(metric.grown) - wait(without)) * 4 >= added
+            return wait(metric.grown) - wait(without) >= added / 4
         }
         guard let least = needed.map(metric.growth).min() else { return grown }
         // If all have grown alike, the one that completes the majority does so by chance.
-        let isGeneral =
-            grown.count >= followers.count && grown.allSatisfy { (least / 2...least * 2) ~= metric.growth(of: $0) }
+        let alike = (least / 2).truncated(to: .microseconds(1))...least * 2
+        let isGeneral = grown.count >= followers.count && grown.allSatisfy { alike.contains(metric.growth(of: $0)) }
         return isGeneral ? grown : needed
     }
 
     // MARK: The suspects
 
-    private typealias Part = (suspect: LatencySuspect, adds: Int)
+    private typealias Part = (suspect: LatencySuspect, adds: TimeSpan)
 
     /// Has the value of the slowest of the owners.
     private func suspect(_ kind: LatencySuspect.Kind, _ metric: Metric, of owners: [MemberID]) -> LatencySuspect {
         var suspect = LatencySuspect(kind: kind)
-        guard let worst = owners.max(by: { metric.now[$0] ?? -1 < metric.now[$1] ?? -1 }) else { return suspect }
+        let unknown = TimeSpan.forever.negated
+        guard let worst = owners.max(by: { metric.now[$0] ?? unknown < metric.now[$1] ?? unknown }) else {
+            return suspect
+        }
         suspect.owner = owners.map(name).joined(separator: ", ")
         suspect.keys = metric.keys[worst].map { [$0] } ?? []
         (suspect.before, suspect.now) = (metric.before[worst], metric.now[worst])
@@ -198,16 +211,16 @@ struct CallPath {
     }
 
     /// - Parameter besides: the largest growth of the leader's other metrics.
-    private func network(_ trips: Metric, disks: Metric, processes: Metric, besides: Int) -> Part {
-        func wait(_ levels: Levels) -> Int { self.wait(disks: disks.grown, trips: levels) }
-        let nearest = followers.sorted { trips.now[$0] ?? .max < trips.now[$1] ?? .max }.prefix(needed)
+    private func network(_ trips: Metric, disks: Metric, processes: Metric, besides: TimeSpan) -> Part {
+        func wait(_ levels: Levels) -> TimeSpan { self.wait(disks: disks.grown, trips: levels) }
+        let nearest = followers.sorted { trips.now[$0] ?? .forever < trips.now[$1] ?? .forever }.prefix(needed)
         let owners = owners(trips, fallback: followers.filter(nearest.contains), wait: wait)
         var suspect = suspect(.network, trips, of: owners)
         suspect.phrase = "the network from \(name(leader)) to \(Format.list(owners.map(name)))"
         suspect.owner = "\(name(leader)) → \(suspect.owner)"
         if owners.isEmpty {
             let gap = needed == 0 ? "not used: there is one member" : "not measured: no follower runs"
-            return (LatencySuspect(kind: .network, gap: gap), 0)
+            return (LatencySuspect(kind: .network, gap: gap), .zero)
         }
         if isUnknown(suspect) { suspect.gap = "not measured: it needs linearizable reads on the leader" }
         if suspect.keys.first?.what == .confirmation {
@@ -215,12 +228,12 @@ struct CallPath {
             suspect.owner = "\(name(leader)) → majority"
             // The read also waits for disks, for applying and for a busy process.
             let waits = self.wait(disks: disks.grown, trips: [:]) - self.wait(disks: disks.usual, trips: [:])
-            if suspect.hasGrown, max(besides, waits) * 4 > trips.growth(of: owners[0]) {
+            if suspect.hasGrown, max(besides, waits) > trips.growth(of: owners[0]) / 4 {
                 suspect.gap = "not measured now: the reads that time it also wait for the other parts"
             }
         } else if suspect.hasGrown {
-            let late = ([leader] + owners).map(processes.growth).max() ?? 0
-            if late * 2 > owners.map(trips.growth).max() ?? 0 {
+            let late = ([leader] + owners).map(processes.growth).max() ?? .zero
+            if late * 2 > owners.map(trips.growth).max() ?? .zero {
                 suspect.gap = "not measured now: the heartbeats that time it also wait for a late process"
             }
         }
@@ -228,9 +241,9 @@ struct CallPath {
     }
 
     private func disk(_ disks: Metric, trips: Levels) -> Part {
-        func wait(_ levels: Levels) -> Int { self.wait(disks: levels, trips: trips) }
+        func wait(_ levels: Levels) -> TimeSpan { self.wait(disks: levels, trips: trips) }
         // Our majority is complete with the disk in the middle.
-        let ranked = ([leader] + followers).sorted { disks.now[$0] ?? .max < disks.now[$1] ?? .max }
+        let ranked = ([leader] + followers).sorted { disks.now[$0] ?? .forever < disks.now[$1] ?? .forever }
         let decisive = isEtcd ? [leader] : Array(ranked.prefix(needed + 1).suffix(1))
         let owners = owners(disks, fallback: decisive, wait: wait)
         var suspect = suspect(.disk, disks, of: owners)
@@ -240,13 +253,15 @@ struct CallPath {
     }
 
     /// The members that got calls, and the mean growth that a call met there.
-    private func served(_ metric: Metric, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: Int) {
-        let floor = other.map(metric.growth) ?? 0
-        let adds = Int(shares.reduce(Double(0)) { $0 + $1.share * Double(max(floor, metric.growth(of: $1.member))) })
-        var grown = shares.filter { $0.share * Double(metric.growth(of: $0.member)) * 4 >= Double(adds) }.map(\.member)
+    private func served(_ metric: Metric, alsoAt other: MemberID? = nil) -> (owners: [MemberID], adds: TimeSpan) {
+        let floor = other.map(metric.growth) ?? .zero
+        let adds = meanOfCalls { max(floor, metric.growth(of: $0)) }
+        var grown: [MemberID] = shares.compactMap { member, share in
+            share * Double(metric.growth(of: member).microseconds) * 4 >= Double(adds.microseconds) ? member : nil
+        }
         if let other, floor * 4 >= adds, !grown.contains(other) { grown.append(other) }
         let busiest = shares.max { $0.share < $1.share }.map { [$0.member] } ?? []
-        return (adds > 0 && !grown.isEmpty ? grown : busiest, adds)
+        return (adds > .zero && !grown.isEmpty ? grown : busiest, adds)
     }
 
     /// - Parameter counts: the calls of the scope wait for it.
@@ -261,21 +276,23 @@ struct CallPath {
             let none = "not measured yet: no \(kind == .apply ? "write" : "read") was timed"
             suspect.gap = isOld ? "not measured: etcd times it from 3.\(least) on" : noMetrics ?? none
         }
-        return (suspect, counts ? adds : 0)
+        return (suspect, counts ? adds : .zero)
     }
 
     /// Subtracts the console's round trip from the times of its probes. A link delays every probe, so the quickest
     /// second of the nearest member measures it. nil: the cluster is too near for that to matter.
     private func takeLink(from probes: inout Metric) -> LatencySuspect? {
-        guard let nearest = cluster.members.map(\.id).min(by: { probes.now[$0] ?? .max < probes.now[$1] ?? .max }),
+        guard
+            let nearest = cluster.members.map(\.id).min(by: { probes.now[$0] ?? .forever < probes.now[$1] ?? .forever }
+            ),
             let key = probes.keys[nearest]
         else { return nil }
         var link = LatencySuspect(kind: .link, owner: "this console", phrase: Self.sharedDelay, keys: [key])
         let levels = [before, now].map { history.slots([key], $0).compactMap(\.histogram.mean).min() }
         (link.before, link.now) = (levels[0], levels[1])
-        guard link.now ?? 0 >= Thresholds.farMicroseconds else { return nil }
-        probes.before = probes.before.mapValues { max(0, $0 - (link.before ?? 0)) }
-        probes.now = probes.now.mapValues { max(0, $0 - (link.now ?? 0)) }
+        guard link.now ?? .zero >= Thresholds.farRoundTrip else { return nil }
+        probes.before = probes.before.mapValues { max(.zero, $0 - (link.before ?? .zero)) }
+        probes.now = probes.now.mapValues { max(.zero, $0 - (link.now ?? .zero)) }
         return link
     }
 
@@ -292,13 +309,13 @@ struct CallPath {
             suspect.gap = "not measured now: the calls that time it may wait for the disk"
         }
         let growths = ([leader] + followers).map(metric.growth)
-        guard isProbed, suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? 0 else {
+        guard isProbed, suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? .zero else {
             return (suspect, adds)
         }
         // A slow path from the console looks the same, and the programs may take another path.
         suspect.phrase = Self.sharedDelay
         suspect.owner = "all, from here"
-        return (suspect, scope.subject == .ownReads ? adds : 0)
+        return (suspect, scope.subject == .ownReads ? adds : .zero)
     }
 
     private var load: LatencySuspect {
@@ -311,13 +328,15 @@ struct CallPath {
             // Every member applies every write.
             suspect.keys = keys.filter { $0.node == leader || $0.what == .calls(.get, .store) }
         }
-        (suspect.before, suspect.now) = (history.rate(suspect.keys, before), history.rate(suspect.keys, now))
+        suspect.rateBefore = history.rate(suspect.keys, before)
+        suspect.rateNow = history.rate(suspect.keys, now)
         guard isUnknown(suspect) else { return suspect }
-        func proposals(_ range: Range<Int64>) -> Int? {
+        func proposals(_ range: Range<Second>) -> Int? {
             history.counts.filter { range.contains($0.key) }.map(\.value.proposals).median
         }
         (suspect.owner, suspect.keys) = ("writes/s", [])
-        (suspect.before, suspect.now) = (proposals(before), proposals(now))
+        suspect.rateBefore = proposals(before)
+        suspect.rateNow = proposals(now)
         if history.counts.isEmpty { suspect.gap = noMetrics ?? "not measured yet: no call was seen" }
         return suspect
     }

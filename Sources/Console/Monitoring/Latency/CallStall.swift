@@ -1,4 +1,7 @@
+import Base
 import QuarterdeckModel
+
+import enum QuarterdeckModel.CallKind
 
 /// The last seconds, in which no call of a scope was measured. A call counts when it ends, so one that hangs is in no
 /// histogram.
@@ -13,26 +16,28 @@ package struct CallStall: Hashable, Sendable {
     }
 
     /// The values of a second arrive up to two seconds after it.
-    static let leastSeconds: Int64 = 3
+    static let shortest = TimeSpan.seconds(3)
 
     /// Until the present second.
-    package var seconds: Range<Int64>
+    package var seconds: Range<Second>
     package var evidence: Evidence?
 
     /// nil: calls complete as often as before, or there never were any.
-    init?(_ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], cluster: ClusterState, at second: Int64)
-    {
+    init?(
+        _ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], cluster: ClusterState, at second: Second
+    ) {
         if case .members = scope.subject { return nil }
         let last = history.lastSecond(keys)
         let isCalls = scope.subject != .ownReads
         if isCalls, let wait = history.longestWait(of: scope, at: second) {
-            let since = last.map { $0 + 1 } ?? wait.since
+            let since = last?.next ?? wait.since
             let members = cluster.members.map(\.id)
             let all = CallKind.allCases.flatMap { history.keys(LatencyScope(.calls($0)), members: members, at: second) }
             // The ledger does not name the kind of an open call. It is hardly one that had stopped long before.
-            let isOwn = last != nil && wait.since - since <= LatencyDiagnosis.nowSeconds
-            if second - since >= Self.leastSeconds, isOwn || history.lastSecond(all) ?? 0 <= wait.since {
-                (seconds, evidence) = (since..<second, .openCall(wait))
+            let isOwn = last != nil && wait.since.since(since) <= LatencyDiagnosis.nowSpan
+            if second.since(since) >= Self.shortest, isOwn || history.lastSecond(all) ?? .epoch <= wait.since {
+                seconds = since..<second
+                evidence = .openCall(wait)
                 return
             }
         }
@@ -41,10 +46,10 @@ package struct CallStall: Hashable, Sendable {
         guard cluster.connection == .connected else { return }
         func hasStopped(_ keys: [LatencyKey]) -> Bool {
             guard let since = history.quietSeconds(keys, at: second)?.lowerBound else { return false }
-            return abs(since - quiet.lowerBound) <= LatencyDiagnosis.nowSeconds
+            return since.since(quiet.lowerBound).magnitude <= LatencyDiagnosis.nowSpan
         }
         let called = cluster.members.filter { member in
-            history.lastSecond(keys.filter { $0.node == member.id }) ?? 0 >= last - 1
+            history.lastSecond(keys.filter { $0.node == member.id }) ?? .epoch >= last.previous
         }
         if isCalls, !called.isEmpty, called.allSatisfy({ hasStopped([LatencyKey(.localCall, node: $0.id)]) }) {
             evidence = .members(called.map(\.name))
@@ -56,14 +61,14 @@ package struct CallStall: Hashable, Sendable {
 
 extension LatencyHistory {
     /// The last second with values.
-    func lastSecond(_ keys: [LatencyKey]) -> Int64? { keys.compactMap { series[$0]?.fine.last?.second }.max() }
+    func lastSecond(_ keys: [LatencyKey]) -> Second? { keys.compactMap { series[$0]?.fine.last?.second }.max() }
 
     /// The seconds since the last values, if that is much longer than the usual pause between them.
-    package func quietSeconds(_ keys: [LatencyKey], at second: Int64) -> Range<Int64>? {
-        guard let last = lastSecond(keys), second - last > CallStall.leastSeconds else { return nil }
-        let recent = slots(keys, last - 60..<last + 1)
-        let pause = zip(recent, recent.dropFirst()).map { Int($1.second - $0.second) - 1 }.median
-        let usual = pause.map { CallStall.leastSeconds + 2 * Int64($0) } ?? .max
-        return second - last > min(usual, LatencyDiagnosis.nowSeconds) ? last + 1..<second : nil
+    package func quietSeconds(_ keys: [LatencyKey], at second: Second) -> Range<Second>? {
+        guard let last = lastSecond(keys), second.since(last) > CallStall.shortest else { return nil }
+        let recent = slots(keys, last.earlier(by: .seconds(60))..<last.next)
+        let pause = zip(recent, recent.dropFirst()).map { $1.second.since($0.second.next) }.median
+        let usual = pause.map { CallStall.shortest + $0 * 2 } ?? .forever
+        return second.since(last) > min(usual, LatencyDiagnosis.nowSpan) ? last.next..<second : nil
     }
 }

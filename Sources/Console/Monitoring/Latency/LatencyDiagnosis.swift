@@ -1,22 +1,25 @@
+import Base
 import QuarterdeckModel
+
+import enum QuarterdeckModel.CallKind
 
 /// Compares the calls of a scope with those before, and divides the added time among the suspects. A pure function of
 /// the history, so that a session and its replay agree.
 package struct LatencyDiagnosis: Hashable, Sendable {
     /// The values of "now" are those of this time, unless a cursor names other seconds.
-    package static let nowSeconds: Int64 = 10
+    package static let nowSpan = TimeSpan.seconds(10)
     /// A slowdown that is older counts as the baseline.
-    private static let memorySeconds: Int64 = 1_200
-    private static let beforeSeconds: Int64 = 60
+    private static let memory = TimeSpan.minutes(20)
+    private static let beforeSpan = TimeSpan.seconds(60)
 
     package let scope: LatencyScope
     package let keys: [LatencyKey]
     package let source: CallSource?
-    package let before: Range<Int64>
-    package let now: Range<Int64>
-    /// The median of the seconds' means, in microseconds. nil: there were no calls.
-    package let meanBefore: Int?
-    package let meanNow: Int?
+    package let before: Range<Second>
+    package let now: Range<Second>
+    /// The median of the seconds' means. nil: there were no calls.
+    package let meanBefore: TimeSpan?
+    package let meanNow: TimeSpan?
     /// Whether the calls are slower now than before.
     package let isSlower: Bool
     /// The slowdown that `now` is a part of.
@@ -35,8 +38,8 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     ///   - cursor: the seconds to diagnose. nil: the last ones.
     ///   - baseline: the seconds to compare with. nil: those before the slowdown, or else the minute before.
     package init(
-        _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
-        cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
+        _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Second,
+        cursor: Range<Second>? = nil, baseline: Range<Second>? = nil
     ) {
         self.init(measuring: history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
         self = explained(history, cluster)
@@ -44,14 +47,14 @@ package struct LatencyDiagnosis: Hashable, Sendable {
 
     /// Leaves out the suspects, which are most of the work.
     private init(
-        measuring history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Int64,
-        cursor: Range<Int64>?, baseline: Range<Int64>?
+        measuring history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Second,
+        cursor: Range<Second>?, baseline: Range<Second>?
     ) {
         self.scope = scope
-        var now = cursor ?? second - Self.nowSeconds..<second
+        var now = cursor ?? second.preceding(Self.nowSpan)
         keys = history.keys(scope, members: cluster.members.map(\.id), at: now.lowerBound)
         source = history.source(of: scope, at: now.lowerBound)
-        let all = Slowdown.all(in: history.means(keys, min(second, now.lowerBound - Self.memorySeconds)..<second))
+        let all = Slowdown.all(in: history.means(keys, min(second, now.lowerBound.earlier(by: Self.memory))..<second))
         slowdown = all.last { $0.seconds.overlaps(now) && (cursor != nil || !$0.isOver) }
         earlier = all.last { $0.isOver && $0.seconds.upperBound <= now.upperBound }
         stall = cursor == nil ? CallStall(history, scope, keys: keys, cluster: cluster, at: second) : nil
@@ -64,18 +67,19 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         }
         self.now = now
         let end = stall?.seconds.lowerBound ?? now.lowerBound
-        let recent = end - Self.beforeSeconds..<end
+        let recent = end.preceding(Self.beforeSpan)
         let isAfter = earlier.map { recent.overlaps($0.seconds) || $0.seconds.upperBound == now.lowerBound } ?? false
         before = baseline ?? slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
         (meanBefore, meanNow) = (history.level(keys, before), history.level(keys, now))
-        var added = 0
+        var added = TimeSpan.zero
         if let meanBefore, let meanNow, slowdown != nil || baseline != nil, Slowdown.isSlow(meanNow, usual: meanBefore)
         {
             added = meanNow - meanBefore
         }
-        isSlower = added > 0
-        let (usual, keys, isCalled) = (meanBefore ?? 0, keys, added > 0 && source != .store)
-        let slowKeys = keys.filter { isCalled && Slowdown.isSlow(history.level([$0], now) ?? 0, usual: usual) }
+        isSlower = added > .zero
+        let usual = meanBefore ?? .zero
+        let isCalled = isSlower && source != .store
+        let slowKeys = keys.filter { isCalled && Slowdown.isSlow(history.level([$0], now) ?? .zero, usual: usual) }
         let nodes = Set(slowKeys.map(\.node))
         slowMembers = nodes.contains(0) ? [] : cluster.members.filter { nodes.contains($0.id) }.map(\.name)
     }
@@ -83,7 +87,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     private func explained(_ history: LatencyHistory, _ cluster: ClusterState) -> LatencyDiagnosis {
         var result = self
         let path = CallPath(history, scope, keys: keys, source: source, cluster: cluster, before: before, now: now)
-        result.suspects = path.suspects(sharing: isSlower ? added : 0)
+        result.suspects = path.suspects(sharing: isSlower ? added : .zero)
         return result
     }
 
@@ -91,13 +95,13 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     package var causes: [LatencySuspect] { suspects.filter { $0.percent > 0 }.sorted { $0.percent > $1.percent } }
     package var unexplainedPercent: Int { 100 - suspects.reduce(0) { $0 + $1.percent } }
 
-    private var added: Int { (meanNow ?? 0) - (meanBefore ?? 0) }
+    private var added: TimeSpan { (meanNow ?? .zero) - (meanBefore ?? .zero) }
 
     /// The diagnosis that matters most: of calls that hang, of those that lose the most time, or else of the first kind
     /// that has calls. The observer's own reads count only if no program's calls are slower, or if they explain them.
     package static func foremost(
         _ history: LatencyHistory, program: String? = nil, node: MemberID? = nil, cluster: ClusterState,
-        at second: Int64, cursor: Range<Int64>? = nil, baseline: Range<Int64>? = nil
+        at second: Second, cursor: Range<Second>? = nil, baseline: Range<Second>? = nil
     ) -> LatencyDiagnosis {
         func diagnose(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
             let scope = LatencyScope(subject, program: program, node: node)
@@ -110,16 +114,18 @@ package struct LatencyDiagnosis: Hashable, Sendable {
             guard let stall = one.stall, let evidence = stall.evidence else { return false }
             if case .openCall = evidence { return true }
             // Beside calls that are answered, weaker evidence counts only for a while.
-            return !isAnyAnswered || one.scope.subject != .ownReads && stall.seconds.count < beforeSeconds
+            return !isAnyAnswered || one.scope.subject != .ownReads && stall.seconds.length < beforeSpan
         }
-        let latest = hanging.compactMap { $0.stall?.seconds.lowerBound }.max() ?? 0
-        let first = hanging.first { latest - ($0.stall?.seconds.lowerBound ?? 0) <= CallStall.leastSeconds }
+        let latest = hanging.compactMap { $0.stall?.seconds.lowerBound }.max() ?? .epoch
+        let first = hanging.first { latest.since($0.stall?.seconds.lowerBound ?? .epoch) <= CallStall.shortest }
         if let first { return first.explained(history, cluster) }
         // A part of the calls shows less than whole calls, and least without a cause.
         func rank(_ one: LatencyDiagnosis) -> (Int, Int, Double) {
             let isWhole = one.scope.subject != .ownReads && one.scope.subject != .calls(.other) && one.source != .store
             let rate = isWhole ? max(1, history.rate(one.keys, one.now) ?? 0) : 1
-            return (isWhole ? 1 : 0, isWhole || !one.causes.isEmpty ? 1 : 0, Double(one.added) * Double(rate))
+            return (
+                isWhole ? 1 : 0, isWhole || !one.causes.isEmpty ? 1 : 0, Double(one.added.microseconds) * Double(rate)
+            )
         }
         // Whole calls are ranked without their causes. If the worst has one, no other needs to be explained.
         let whole = all.filter { $0.isSlower && rank($0).0 == 1 }.max { rank($0) < rank($1) }
@@ -132,7 +138,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         }
         let isStorePart = { (one: LatencyDiagnosis) in one.source == .store && one.scope.subject != .ownReads }
         let wholeFirst = all.filter { !isStorePart($0) } + all.filter(isStorePart)
-        let current = wholeFirst.first { $0.meanNow != nil || $0.stall?.seconds.count ?? .max < Int(nowSeconds) }
+        let current = wholeFirst.first { $0.meanNow != nil || $0.stall?.seconds.length ?? .forever < nowSpan }
         let hasCalls = cluster.kind != .attached || history.source == .ledger
         return (current ?? all.first ?? diagnose(hasCalls ? .calls(.put) : .members(.walFsync)))
             .explained(history, cluster)
@@ -141,21 +147,21 @@ package struct LatencyDiagnosis: Hashable, Sendable {
 
 extension LatencyHistory {
     /// The kinds of calls that have values, and the observer's own reads.
-    package func subjects(program: String?, members: [MemberID], at second: Int64) -> [LatencyScope.Subject] {
+    package func subjects(program: String?, members: [MemberID], at second: Second) -> [LatencyScope.Subject] {
         (CallKind.allCases.map(LatencyScope.Subject.calls) + (program == nil ? [.ownReads] : [])).filter { subject in
             keys(LatencyScope(subject, program: program), members: members, at: second).contains { series[$0] != nil }
         }
     }
 
     /// The median of the seconds' values, so that one slow second does not change it.
-    func level(_ keys: [LatencyKey], _ range: Range<Int64>) -> Int? {
+    func level(_ keys: [LatencyKey], _ range: Range<Second>) -> TimeSpan? {
         means(keys, range).map(\.mean).median ?? level(keys, range, of: \.histogram.mean)
     }
 
-    func level(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int?) -> Int? {
+    func level(_ keys: [LatencyKey], _ range: Range<Second>, of value: (Slot) -> TimeSpan?) -> TimeSpan? {
         let own = slots(keys, range)
         // A page of metrics covers the seconds before it, too.
-        let next = own.isEmpty ? slots(keys, range.upperBound..<range.upperBound + 5).prefix(1) : []
-        return (own + next.filter { $0.second - $0.span < range.upperBound - 1 }).compactMap(value).median
+        let next = own.isEmpty ? slots(keys, range.upperBound..<range.upperBound.later(by: .seconds(5))).prefix(1) : []
+        return (own + next.filter { $0.firstSecond < range.upperBound }).compactMap(value).median
     }
 }

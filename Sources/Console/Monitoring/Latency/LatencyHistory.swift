@@ -24,35 +24,35 @@ package struct LatencyHistory: Hashable, Sendable {
     /// The oldest call of a program that has no response yet.
     package struct Wait: Hashable, Sendable {
         package var program: String
-        package var since: Int64
+        package var since: Second
         /// The members that the program is connected to.
         var members: [MemberID]
     }
 
-    private struct LeaderTerm: Hashable {
+    struct LeaderTerm: Hashable {
         var leader: MemberID
-        var since: Int64
+        var since: Second
     }
 
     package static let workloadName = "workload"
-    package static let countSeconds: Int64 = 600
-    /// Further programs count only in the totals, until one of these has been idle for `idleSeconds`.
+    package static let countSpan = TimeSpan.minutes(10)
+    /// Further programs count only in the totals, until one of these has been idle for `idleSpan`.
     package static let programLimit = 32
-    private static let idleSeconds: Int64 = 60
+    static let idleSpan = TimeSpan.seconds(60)
     /// Of faults, compactions, leaders and ledgers.
     private static let listLimit = 100
     /// Values of further members are dropped. A cluster has far fewer.
     private static let seriesLimit = 2_000
 
     package private(set) var series: [LatencyKey: LatencySeries] = [:]
-    package private(set) var counts: [Int64: Counts] = [:]
+    package private(set) var counts: [Second: Counts] = [:]
     package private(set) var slow = SlowCalls()
     package private(set) var faults: [FaultSpan] = []
     package private(set) var compactions: [Moment] = []
     /// The programs with series of their own, and the second of their last call.
-    package private(set) var programs: [String: Int64] = [:]
+    package private(set) var programs: [String: Second] = [:]
     /// The last second in which a program found no room there.
-    package private(set) var crowdedAt: Int64?
+    package private(set) var crowdedAt: Second?
     /// The best source of calls that was seen. nil: the members time no calls.
     package private(set) var source: CallSource?
     /// Increases whenever a whole second of values has arrived.
@@ -60,18 +60,16 @@ package struct LatencyHistory: Hashable, Sendable {
     /// The last sequence number of each ledger.
     private var ledgers: [String: Int] = [:]
     /// From the last report of each ledger that still responds.
-    private var waits: [String: [Wait]] = [:]
+    private(set) var waits: [String: [Wait]] = [:]
     /// The ledgers that have stopped responding. While there is one, a second without calls is not a known zero.
-    private var lostLedgers: Set<String> = []
+    private(set) var lostLedgers: Set<String> = []
     private var isWorkloadOn = false
     /// The last second for which a ledger has listed a call of the workload.
-    private var workloadInLedgerAt: Int64 = 0
-    private var terms: [LeaderTerm] = []
+    private var workloadInLedgerAt = Second.epoch
+    private(set) var terms: [LeaderTerm] = []
     private var compactRevision: Revision?
 
     package init() {}
-
-    // MARK: Taking events
 
     /// - Parameter cluster: the state with this event.
     package mutating func handle(_ event: DataEvent, cluster: ClusterState, at now: Moment) {
@@ -96,7 +94,7 @@ package struct LatencyHistory: Hashable, Sendable {
     private mutating func take(_ cluster: ClusterState, at now: Moment) {
         if cluster.kind == .playground { source = .ledger }
         if let leader = cluster.leader?.id, leader != terms.last?.leader {
-            terms = terms.suffix(Self.listLimit) + [LeaderTerm(leader: leader, since: now.second)]
+            terms = terms.suffix(Self.listLimit) + [LeaderTerm(leader: leader, since: Second(now))]
         }
         if let new = cluster.compactRevision, let old = exchange(&compactRevision, with: new), new > old {
             compacted(at: now)
@@ -110,14 +108,14 @@ package struct LatencyHistory: Hashable, Sendable {
 
     /// The ledger and the metrics may both report one.
     private mutating func compacted(at moment: Moment) {
-        if let last = compactions.last, abs(moment - last) < 6_000 { return }
+        if let last = compactions.last, moment.since(last).magnitude < .seconds(6) { return }
         compactions = compactions.suffix(Self.listLimit) + [moment]
     }
 
     private mutating func take(_ sample: NodeSample) {
-        let second = sample.atMicroseconds / 1_000_000
+        let second = Second(Moment(microseconds: sample.atMicroseconds))
         for peer in sample.peers where peer.isActive {
-            guard let trip = peer.roundTripMicroseconds else { continue }
+            guard let trip = peer.roundTripMicroseconds.map({ TimeSpan.microseconds(Int64($0)) }) else { continue }
             record(trip, LatencyKey(.peers, node: sample.node), second)
             record(trip, LatencyKey(.trip, node: peer.id), second)
         }
@@ -127,17 +125,17 @@ package struct LatencyHistory: Hashable, Sendable {
     }
 
     private mutating func take(_ read: MemberTiming) {
-        record(read.localMicroseconds, LatencyKey(.localCall, node: read.node), read.at.second)
-        guard let took = read.readMicroseconds else { return }
-        record(took, LatencyKey(.ownRead, node: read.node), read.at.second)
-        record(max(0, took - read.localMicroseconds), LatencyKey(.confirmation, node: read.node), read.at.second)
+        record(read.local, LatencyKey(.localCall, node: read.node), Second(read.at))
+        guard let took = read.read else { return }
+        record(took, LatencyKey(.ownRead, node: read.node), Second(read.at))
+        record(max(.zero, took - read.local), LatencyKey(.confirmation, node: read.node), Second(read.at))
     }
 
     private mutating func take(_ sample: MetricsSample) {
         version += 1
         // Pages are read at the start of a second, and describe the time before.
-        let second = sample.at.advanced(byMilliseconds: -500).second
-        let span = max(1, (sample.spanMilliseconds + 500) / 1_000)
+        let second = Second(sample.at.earlier(by: .milliseconds(500)))
+        let span = max(.seconds(1), (sample.interval + .milliseconds(500)).truncated(to: .seconds(1)))
         func add(_ histogram: LatencyHistogram?, _ what: LatencyKey.What) {
             guard let histogram else { return }
             self.add(Slot(second: second, histogram: histogram, span: span), LatencyKey(what, node: sample.node))
@@ -155,16 +153,18 @@ package struct LatencyHistory: Hashable, Sendable {
         }
         var sum = counts[second] ?? Counts()
         // Every member commits every proposal, so the highest count is the total.
-        sum.proposals = max(sum.proposals, sample.proposalsCommitted * 1_000 / max(1, Int(sample.spanMilliseconds)))
+        let rate = sample.proposalsCommitted * 1_000 / max(1, Int(sample.interval.milliseconds))
+        sum.proposals = max(sum.proposals, rate)
         sum.failedProposals += sample.proposalsFailed
         sum.leaderChanges = max(sum.leaderChanges, sample.leaderChanges)
         counts[second] = sum
-        if counts.count > Self.countSeconds * 5 / 4 { counts = counts.filter { $0.key > second - Self.countSeconds } }
+        guard counts.count > Self.countSpan.count(of: .seconds(1)) * 5 / 4 else { return }
+        counts = counts.filter { second.since($0.key) < Self.countSpan }
     }
 
     private mutating func take(_ sample: WorkloadSample) {
         version += 1
-        let second = sample.at.advanced(byMilliseconds: -500).second
+        let second = Second(sample.at.earlier(by: .milliseconds(500)))
         isWorkloadOn = !sample.isFinal
         add(sample.queue, LatencyKey(.workloadQueue), second)
         // The sample does not count its failures by kind.
@@ -175,14 +175,14 @@ package struct LatencyHistory: Hashable, Sendable {
         ]
         for (kind, histogram, summary, failed) in kinds {
             let slot = Slot(
-                second: second, histogram: histogram ?? LatencyHistogram(), maximum: summary?.maxMicroseconds,
-                failed: failed)
+                second: second, histogram: histogram ?? LatencyHistogram(),
+                maximum: summary.map { .microseconds(Int64($0.maxMicroseconds)) }, failed: failed)
             add(slot, kind, .workload, program: Self.workloadName, node: 0)
         }
-        for request in sample.slow where request.error != nil || second - workloadInLedgerAt > 5 {
+        for request in sample.slow where request.error != nil || second.since(workloadInLedgerAt) > .seconds(5) {
             slow.add(
                 SlowCall(
-                    at: request.at.microseconds, microseconds: request.tookMicroseconds, program: Self.workloadName,
+                    at: request.at, took: .microseconds(Int64(request.tookMicroseconds)), program: Self.workloadName,
                     kind: CallKind(rawValue: request.operation) ?? .other, operation: request.operation,
                     key: Key(request.key), failure: request.error))
         }
@@ -196,7 +196,7 @@ package struct LatencyHistory: Hashable, Sendable {
         waits[report.life] = report.programs.filter { $0.waitingSince > 0 && (isWorkloadOn || !$0.isConsole) }.map {
             Wait(
                 program: $0.isConsole ? Self.workloadName : $0.identity.title,
-                since: $0.waitingSince.clamped(to: Bounds.microseconds) / 1_000_000, members: $0.members)
+                since: Second(Moment(microseconds: $0.waitingSince).bounded), members: $0.members)
         }
         let known = ledgers[report.life] ?? 0
         ledgers[report.life] = max(known, report.sequence)
@@ -208,7 +208,7 @@ package struct LatencyHistory: Hashable, Sendable {
                 } else if times.slowest.key.bytes.starts(with: WorkloadSample.keyPrefix.utf8) {
                     // The workload times its calls itself, but only the ledger can join one with its trace.
                     addSlowest(of: times, program: Self.workloadName)
-                    workloadInLedgerAt = Int64(times.second)
+                    workloadInLedgerAt = times.wallSecond
                 }
             }
         }
@@ -220,11 +220,10 @@ package struct LatencyHistory: Hashable, Sendable {
         histogram.sumMicroseconds = min(times.sumMicroseconds, Bounds.spanMicroseconds.upperBound)
         let slowest = times.slowest
         // The slowest call of a second with failures is one of those.
-        let took = Int(slowest.tookMicroseconds).clamped(to: Bounds.count)
-        let maximum = times.failed == 0 ? took : max(took, histogram.quantile(1) ?? 0)
+        let maximum = times.failed == 0 ? times.longest : max(times.longest, histogram.upperBound(1) ?? .zero)
         let slot = Slot(
-            second: Int64(times.second).clamped(to: 0...Bounds.microseconds.upperBound / 1_000_000),
-            histogram: histogram, maximum: maximum, failed: times.failed.clamped(to: Bounds.count), bytes: times.bytes)
+            second: times.wallSecond, histogram: histogram, maximum: maximum,
+            failed: times.failed.clamped(to: Bounds.count), bytes: times.bytes)
         add(slot, CallKind(rawValue: times.kind) ?? .other, .ledger, program: program, node: slowest.member)
         addSlowest(of: times, program: program)
         if slowest.operation == "compact", slowest.failure == nil { compacted(at: Moment(microseconds: slowest.at)) }
@@ -232,10 +231,10 @@ package struct LatencyHistory: Hashable, Sendable {
 
     private mutating func addSlowest(of times: CallTimes, program: String) {
         let call = times.slowest
-        let took = Int(call.tookMicroseconds).clamped(to: Bounds.count)
         slow.add(
             SlowCall(
-                at: call.at.clamped(to: Bounds.microseconds), microseconds: took, program: program,
+                at: Moment(microseconds: call.at.clamped(to: Bounds.microseconds)), took: times.longest,
+                program: program,
                 kind: CallKind(rawValue: times.kind) ?? .other, operation: call.operation, key: call.key,
                 member: call.member, failure: call.failure, revision: call.revision))
     }
@@ -244,7 +243,7 @@ package struct LatencyHistory: Hashable, Sendable {
         guard let trace = line.trace, !trace.isProbe else { return }
         slow.add(
             SlowCall(
-                at: max(0, line.at.bounded.microseconds - Int64(trace.microseconds)), microseconds: trace.microseconds,
+                at: max(.epoch, line.at.bounded.earlier(by: trace.duration)), took: trace.duration,
                 kind: trace.kind, operation: trace.kind == .other ? "compact" : trace.kind.rawValue,
                 key: Key(trace.key), member: line.node, trace: .traced(trace.steps)))
     }
@@ -268,27 +267,27 @@ package struct LatencyHistory: Hashable, Sendable {
         add(slot, LatencyKey(.calls(kind, source), node: node))
         if programs[program] == nil, programs.count >= Self.programLimit {
             guard let (name, last) = programs.min(by: { ($0.value, $0.key) < ($1.value, $1.key) }),
-                slot.second - last > Self.idleSeconds
+                slot.second.since(last) > Self.idleSpan
             else { return crowdedAt = slot.second }
             programs[name] = nil
             series = series.filter { if case .program(name, _) = $0.key.what { false } else { true } }
         }
-        programs[program] = max(slot.second, programs[program] ?? 0)
+        programs[program] = max(slot.second, programs[program] ?? .epoch)
         add(slot, LatencyKey(.program(program, kind), node: node))
     }
 
     /// Drops the series' slots before this second.
-    mutating func forget(before second: Int64) {
+    mutating func forget(before second: Second) {
         for key in series.keys { series[key]?.forget(before: second) }
     }
 
-    mutating func record(_ microseconds: Int, _ key: LatencyKey, _ second: Int64) {
+    mutating func record(_ took: TimeSpan, _ key: LatencyKey, _ second: Second) {
         var histogram = LatencyHistogram()
-        histogram.record(microseconds: microseconds)
-        add(Slot(second: second, histogram: histogram, maximum: microseconds), key)
+        histogram.record(microseconds: Int(took.microseconds))
+        add(Slot(second: second, histogram: histogram, maximum: took), key)
     }
 
-    private mutating func add(_ histogram: LatencyHistogram?, _ key: LatencyKey, _ second: Int64) {
+    private mutating func add(_ histogram: LatencyHistogram?, _ key: LatencyKey, _ second: Second) {
         if let histogram { add(Slot(second: second, histogram: histogram), key) }
     }
 
@@ -297,107 +296,9 @@ package struct LatencyHistory: Hashable, Sendable {
         else { return }
         series[key, default: LatencySeries()].add(slot)
     }
+}
 
-    // MARK: Reading
-
-    /// Before the first known leader, that one.
-    package func leader(at second: Int64) -> MemberID? {
-        (terms.last { $0.since <= second } ?? terms.first)?.leader
-    }
-
-    /// The source of the calls that `keys` returns. The workload's own times are better than a part of the calls.
-    package func source(of scope: LatencyScope, at second: Int64) -> CallSource? {
-        if scope.program == Self.workloadName { return .workload }
-        if source == .ledger || source == .server { return source }
-        return programs[Self.workloadName].map { second - $0 < Self.idleSeconds } == true ? .workload : source
-    }
-
-    /// The series whose sum a scope is about.
-    package func keys(_ scope: LatencyScope, members: [MemberID], at second: Int64) -> [LatencyKey] {
-        let nodes = scope.node.map { [$0] } ?? members
-        let callers = scope.node.map { [$0] } ?? members + [0]
-        switch scope.subject {
-        case .members(let metric): return keys(metric, nodes: nodes)
-        case .ownReads: return nodes.map { LatencyKey(.ownRead, node: $0) }
-        case .calls(let kind):
-            if let program = scope.program { return callers.map { LatencyKey(.program(program, kind), node: $0) } }
-            guard let source = source(of: scope, at: second) else { return [] }
-            // A server counts the workload's calls with the others.
-            let sources = source == .ledger ? [source, .workload] : [source]
-            return sources.flatMap { source in callers.map { LatencyKey(.calls(kind, source), node: $0) } }
-        }
-    }
-
-    /// One for each node: pushed metrics where there are any, else scraped ones.
-    package func keys(_ metric: LatencySource, nodes: [MemberID]) -> [LatencyKey] {
-        let what: LatencyKey.What =
-            switch metric {
-            case .walFsync: .stage(.logWrite)
-            case .backendCommit: .stage(.backendCommit)
-            case .peerRoundTrip: .peers
-            }
-        return nodes.map { node in
-            let (pushed, scraped) = (LatencyKey(what, node: node), LatencyKey(.scraped(metric), node: node))
-            guard let last = series[pushed]?.fine.last?.second else { return scraped }
-            // The member may run etcd now.
-            return series[scraped]?.fine.last?.second ?? 0 > last + Self.idleSeconds ? scraped : pushed
-        }
-    }
-
-    /// One slot for each second that has values, oldest first.
-    package func slots(_ keys: [LatencyKey], _ range: Range<Int64>) -> [Slot] {
-        let lists = keys.compactMap { series[$0]?.slots(range) }.filter { !$0.isEmpty }
-        guard lists.count > 1 else { return lists.first ?? [] }
-        var sums: [Int64: Slot] = [:]
-        for slot in lists.joined() {
-            if sums[slot.second]?.add(slot) == nil { sums[slot.second] = slot }
-        }
-        return sums.values.sorted { $0.second < $1.second }
-    }
-
-    /// nil: there are no values.
-    package func sum(_ keys: [LatencyKey], _ range: Range<Int64>) -> Slot? {
-        var sum: Slot?
-        for slot in keys.flatMap({ series[$0]?.slots(range) ?? [] }) where sum?.add(slot) == nil { sum = slot }
-        return sum
-    }
-
-    /// The oldest open call of a scope's programs, if it has waited for seconds.
-    package func longestWait(of scope: LatencyScope, at second: Int64) -> Wait? {
-        let own = waits.values.joined().filter { wait in
-            wait.program == scope.program ?? wait.program && scope.node.map(wait.members.contains) != false
-        }
-        return own.filter { second - $0.since >= CallStall.leastSeconds }
-            .min { ($0.since, $0.program) < ($1.since, $1.program) }
-    }
-
-    /// The second from which every call of these series is counted, so that a second without a slot had none.
-    package func countedSince(_ keys: [LatencyKey]) -> Int64? {
-        let isCounted = keys.allSatisfy { key in
-            switch key.what {
-            case .calls(_, .ledger), .calls(_, .workload), .program: true
-            default: false
-            }
-        }
-        return isCounted && lostLedgers.isEmpty ? keys.compactMap { series[$0]?.fine.first?.second }.min() : nil
-    }
-
-    /// Records a second, over the time in which they were collected. nil: not known.
-    package func rate(_ keys: [LatencyKey], _ range: Range<Int64>, of value: (Slot) -> Int = \.histogram.total) -> Int?
-    {
-        let lists = keys.compactMap { series[$0]?.slots(range) }
-        let counted = countedSince(keys)
-        let first = lists.compactMap(\.first).min { ($0.second, $1.span) < ($1.second, $0.span) }
-        guard let first, let last = lists.compactMap(\.last).max(by: { $0.second < $1.second }) else {
-            return counted.flatMap { $0 < range.upperBound ? 0 : nil }
-        }
-        var (start, end) = (first.second + 1 - first.span, last.second + 1)
-        if let counted {
-            start = min(start, max(counted, range.lowerBound))
-            // The last seconds may not have been reported yet.
-            end = max(end, range.upperBound - CallStall.leastSeconds + 1)
-        }
-        let seconds = Int(end - start)
-        return (lists.reduce(0) { $1.reduce($0) { $0 + value($1) } } + seconds / 2) / seconds
-    }
+extension CallTimes {
+    fileprivate var wallSecond: Second { Second(Moment.epoch.later(by: .seconds(Int64(second))).bounded) }
+    fileprivate var longest: TimeSpan { .microseconds(Int64(Int(slowest.tookMicroseconds).clamped(to: Bounds.count))) }
 }

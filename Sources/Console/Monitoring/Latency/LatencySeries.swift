@@ -1,3 +1,4 @@
+import Base
 import Algorithms
 import QuarterdeckModel
 
@@ -5,80 +6,85 @@ import QuarterdeckModel
 /// data have no slot.
 package struct LatencySeries: Hashable, Sendable {
     package struct Slot: Hashable, Sendable {
-        /// Seconds since 1970 of its start.
-        package var second: Int64
+        package var second: Second
         package var histogram: LatencyHistogram
         /// nil: not known exactly.
-        package var maximum: Int?
+        package var maximum: TimeSpan?
         package var failed = 0
         package var bytes = 0
-        /// The seconds in which its records were collected, up to and including its own.
-        package var span: Int64 = 1
+        /// The whole seconds in which its records were collected, up to and including its own.
+        package var span = TimeSpan.seconds(1)
+
+        package var firstSecond: Second { second.next.earlier(by: span) }
+
+        package func perSecond(_ count: Int) -> Int { count / span.count(of: .seconds(1)) }
 
         /// Drops the other histogram if its bounds differ.
         package mutating func add(_ other: Slot) {
             if histogram.total == 0 { histogram = other.histogram } else { histogram.add(other.histogram) }
-            if let theirs = other.maximum { maximum = max(theirs, maximum ?? 0) }
+            if let theirs = other.maximum { maximum = max(theirs, maximum ?? .zero) }
             failed = min(failed + other.failed, Bounds.count.upperBound)
             bytes = min(bytes + other.bytes, Bounds.bytes.upperBound)
             span = max(span, other.span)
         }
 
         /// An estimate for our own buckets, and an upper bound for a server's.
-        package func percentile(_ share: Double) -> Int? {
-            (histogram.isRough ? histogram.quantile(share) : histogram.estimate(share)).map { min($0, maximum ?? $0) }
+        package func percentile(_ share: Double) -> TimeSpan? {
+            (histogram.isRough ? histogram.upperBound(share) : histogram.estimate(share)).map { min($0, maximum ?? $0) }
         }
     }
 
-    package static let fineSeconds: Int64 = 480
-    package static let coarseStep: Int64 = 5
-    package static let coarseSeconds: Int64 = 3_600
+    package static let fineSpan = TimeSpan.minutes(8)
+    package static let coarseStep = TimeSpan.seconds(5)
+    package static let coarseSpan = TimeSpan.minutes(60)
 
     package private(set) var fine: [Slot] = []
     package private(set) var coarse: [Slot] = []
 
     package mutating func add(_ slot: Slot) {
-        Self.add(slot, to: &fine, keep: Self.fineSeconds)
+        Self.add(slot, to: &fine, keep: Self.fineSpan)
         var wide = slot
-        wide.second -= slot.second % Self.coarseStep
-        Self.add(wide, to: &coarse, keep: Self.coarseSeconds)
+        wide.second = slot.second.aligned(to: Self.coarseStep)
+        Self.add(wide, to: &coarse, keep: Self.coarseSpan)
     }
 
-    mutating func forget(before second: Int64) {
+    mutating func forget(before second: Second) {
         fine.removeAll { $0.second < second }
         coarse.removeAll { $0.second < second }
     }
 
-    private static func add(_ slot: Slot, to slots: inout [Slot], keep: Int64) {
+    private static func add(_ slot: Slot, to slots: inout [Slot], keep: TimeSpan) {
         let place = slots.partitioningIndex { $0.second >= slot.second }
         if place < slots.count, slots[place].second == slot.second { return slots[place].add(slot) }
         slots.insert(slot, at: place)
         // After the clock was set back, the slots of the future go, too.
-        if slots[slots.count - 1].second - slots[0].second > keep + keep / 4 {
-            slots.removeAll { abs($0.second - slot.second) > keep / (place == 0 ? 2 : 1) }
+        if slots[slots.count - 1].second.since(slots[0].second) > keep + keep / 4 {
+            slots.removeAll { $0.second.since(slot.second).magnitude > keep / (place == 0 ? 2 : 1) }
         }
     }
 
     /// The slots that begin in a range of seconds. Those before the first fine one are coarse.
-    package func slots(_ range: Range<Int64>) -> [Slot] {
+    package func slots(_ range: Range<Second>) -> [Slot] {
         let parts = parts(range)
         return Array(parts.coarse) + parts.fine
     }
 
     /// Whether one of those slots has a record.
-    package func hasRecords(in range: Range<Int64>) -> Bool {
+    package func hasRecords(in range: Range<Second>) -> Bool {
         let parts = parts(range)
         return parts.fine.contains { $0.histogram.total > 0 } || parts.coarse.contains { $0.histogram.total > 0 }
     }
 
-    private func parts(_ range: Range<Int64>) -> (coarse: ArraySlice<Slot>, fine: ArraySlice<Slot>) {
-        func part(_ list: [Slot], _ from: Int64, _ to: Int64) -> ArraySlice<Slot> {
+    private func parts(_ range: Range<Second>) -> (coarse: ArraySlice<Slot>, fine: ArraySlice<Slot>) {
+        func part(_ list: [Slot], _ from: Second, _ to: Second) -> ArraySlice<Slot> {
             let start = list.partitioningIndex { $0.second >= from }
             return list[start..<max(start, list.partitioningIndex { $0.second >= to })]
         }
         guard let first = fine.first?.second, let oldest = coarse.first?.second else { return ([], []) }
-        guard first - oldest >= Self.coarseStep else { return ([], part(fine, range.lowerBound, range.upperBound)) }
-        let border = first - first % Self.coarseStep + Self.coarseStep
+        guard first.since(oldest) >= Self.coarseStep else {
+            return ([], part(fine, range.lowerBound, range.upperBound))
+        }
+        let border = first.aligned(to: Self.coarseStep).later(by: Self.coarseStep)
         let older = part(coarse, range.lowerBound, min(border, range.upperBound))
         return (older, part(fine, max(border, range.lowerBound), range.upperBound))
     }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// A part of the calls' path, with its value before and now.
@@ -21,32 +22,43 @@ package struct LatencySuspect: Hashable, Sendable {
     package var phrase = ""
     /// The series of its metric.
     package var keys: [LatencyKey] = []
-    /// Microseconds, or for the load a number a second.
-    package var before: Int?
-    package var now: Int?
+    package var before: TimeSpan?
+    package var now: TimeSpan?
+    /// The load has these instead: calls or writes a second.
+    package var rateBefore: Int?
+    package var rateNow: Int?
     /// Why it has no value, or why its value proves nothing.
     package var gap: String?
     /// Its share of the time that the calls take longer. Above 0 only if its own value has grown.
     package var percent = 0
     /// The part of each measurement that is the console's own round trip.
-    var linkMicroseconds = 0
+    var link = TimeSpan.zero
 
-    package var hasGrown: Bool { gap == nil && Self.hasGrown(before, now, by: kind == .load ? 2 : 500) }
+    /// A smaller growth is noise.
+    static let leastGrowth = TimeSpan.microseconds(500)
 
-    /// By half, and by more than noise.
-    static func hasGrown(_ before: Int?, _ now: Int?, by least: Int = 500) -> Bool {
-        guard let before, let now else { return false }
-        return now - before >= max(least, before / 2)
+    /// Whether both of its values are known.
+    var isCompared: Bool { gap == nil && (before != nil && now != nil || rateBefore != nil && rateNow != nil) }
+
+    package var hasGrown: Bool {
+        guard gap == nil else { return false }
+        guard let rateBefore, let rateNow else { return Self.hasGrown(before, now) }
+        return rateNow - rateBefore >= max(2, rateBefore / 2)
     }
 
-    /// Its value in one slot of its series.
-    package func value(of slot: LatencySeries.Slot) -> Int? {
-        if kind == .load { return slot.histogram.total / Int(slot.span) }
-        return kind == .network ? slot.floor : slot.histogram.mean.map { max(0, $0 - linkMicroseconds) }
+    /// By half, and by more than noise.
+    static func hasGrown(_ before: TimeSpan?, _ now: TimeSpan?) -> Bool {
+        guard let before, let now else { return false }
+        return now - before >= max(leastGrowth, (before / 2).truncated(to: .microseconds(1)))
+    }
+
+    /// Its time in one slot of its series.
+    package func time(in slot: LatencySeries.Slot) -> TimeSpan? {
+        kind == .network ? slot.floor : slot.histogram.mean.map { max(.zero, $0 - link) }
     }
 }
 
 extension LatencySeries.Slot {
     /// A slow link delays every call, and a busy member only some. So the quickest calls measure the link.
-    var floor: Int? { histogram.estimate(0.1) }
+    var floor: TimeSpan? { histogram.estimate(0.1) }
 }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The sentences of a `LatencyDiagnosis`. Each list has the same text from its longest form to its shortest.
@@ -11,7 +12,10 @@ package struct LatencyText {
     }
 
     /// `4.8 ms`.
-    package static func time(_ microseconds: Int) -> String { Format.milliseconds(microseconds) + " ms" }
+    package static func time(_ span: TimeSpan) -> String { number(span) + " ms" }
+
+    /// `4.8`, in milliseconds.
+    package static func number(_ span: TimeSpan) -> String { Format.milliseconds(Int(span.microseconds)) }
 
     private var subject: String {
         let owner = diagnosis.scope.program.map { " of \($0)" } ?? ""
@@ -26,7 +30,7 @@ package struct LatencyText {
 
     private var title: String { subject.prefix(1).uppercased() + subject.dropFirst() }
 
-    private func clock(_ second: Int64) -> String { Format.clock(Moment(milliseconds: second * 1_000), zone: zone) }
+    private func clock(_ second: Second) -> String { Format.clock(second.start, zone: zone) }
 
     /// The first sentence. Empty: there were no calls.
     /// - Parameter isPast: the diagnosis is about a cursor.
@@ -34,14 +38,14 @@ package struct LatencyText {
         if let stall = diagnosis.stall { return texts(of: stall) }
         guard let now = diagnosis.meanNow else { return [] }
         guard diagnosis.isSlower, let before = diagnosis.meanBefore else { return level(now, isPast: isPast) }
-        let factor = "\(Format.count((now + before / 2) / max(1, before))) times slower"
-        let change = "\(Format.milliseconds(before)) → \(Self.time(now))"
+        let factor = "\(Format.count((now + before / 2).count(of: max(.microseconds(1), before)))) times slower"
+        let change = "\(Self.number(before)) → \(Self.time(now))"
         let claim: String
         if let slowdown = diagnosis.slowdown, slowdown.before == diagnosis.before {
-            let (start, length) = (clock(slowdown.seconds.lowerBound), Int64(slowdown.seconds.count))
+            let start = clock(slowdown.seconds.lowerBound)
             claim =
                 slowdown.isOver
-                ? "\(title) were \(factor) for \(Format.span(seconds: length)) from \(start)"
+                ? "\(title) were \(factor) for \(Format.period(slowdown.seconds.length)) from \(start)"
                 : "\(title) have been \(factor) since \(start)"
         } else {
             claim = "\(title) are \(factor) than at the baseline"
@@ -56,7 +60,8 @@ package struct LatencyText {
     }
 
     private func texts(of stall: CallStall) -> [String] {
-        let (length, since) = (Format.span(seconds: Int64(stall.seconds.count)), clock(stall.seconds.lowerBound))
+        let length = Format.period(stall.seconds.length)
+        let since = clock(stall.seconds.lowerBound)
         let none = diagnosis.scope.subject == .ownReads ? "None of \(subject)" : "No \(subject)"
         let unanswered = "\(none) have been answered for \(length)"
         switch stall.evidence {
@@ -76,25 +81,25 @@ package struct LatencyText {
     }
 
     /// `A call of orders-api has waited 7 s.`
-    package static func text(of wait: LatencyHistory.Wait, at second: Int64) -> String {
-        "A call of \(wait.program) has waited \(Format.span(seconds: second - wait.since))."
+    package static func text(of wait: LatencyHistory.Wait, at second: Second) -> String {
+        "A call of \(wait.program) has waited \(Format.period(second.since(wait.since)))."
     }
 
     /// The slow calls that etcd has traced, where the metrics do not cover whole calls. Empty: there are none.
-    package func traces(in seconds: Range<Int64>) -> [String] {
+    package func traces(in seconds: Range<Second>) -> [String] {
         guard diagnosis.source == .store || diagnosis.source == nil else { return [] }
         let traced = history.slow.all.filter { call in
             call.isTraced && call.kind != .other && call.member == diagnosis.scope.node ?? call.member
                 && seconds.contains(call.endSecond)
         }
         let own = traced.filter { diagnosis.scope.subject == .calls($0.kind) }
-        guard let worst = (own.isEmpty ? traced : own).max(by: { $0.microseconds < $1.microseconds }) else { return [] }
+        guard let worst = (own.isEmpty ? traced : own).max(by: { $0.took < $1.took }) else { return [] }
         let count = Format.count(traced.count { $0.kind == worst.kind })
-        let fact = "etcd's log has \(worst.kind.plural) of up to \(Self.time(worst.microseconds))"
+        let fact = "etcd's log has \(worst.kind.plural) of up to \(Self.time(worst.took))"
         return ["Whole calls are slower: \(fact) (\(count) traced in \(seconds.count) s).", "\(fact)."]
     }
 
-    private func level(_ mean: Int, isPast: Bool) -> [String] {
+    private func level(_ mean: TimeSpan, isPast: Bool) -> [String] {
         let verb = isPast ? "took" : "take"
         let start = isPast ? "At \(clock(diagnosis.now.lowerBound)), \(subject)" : title
         let sum = history.sum(diagnosis.keys, diagnosis.now)
@@ -125,15 +130,15 @@ package struct LatencyText {
         if causes.isEmpty, case .calls = diagnosis.scope.subject, !diagnosis.slowMembers.isEmpty {
             facts.append("The slow calls go to \(Format.list(diagnosis.slowMembers)).")
         }
-        if let load = diagnosis.suspects.last, load.hasGrown, let before = load.before, let now = load.now {
+        if let load = diagnosis.suspects.last, load.hasGrown, let before = load.rateBefore, let now = load.rateNow {
             facts.append("The load grew from \(Format.count(before)) to \(Format.count(now)) \(load.owner).")
         }
         let start = diagnosis.slowdown?.seconds.lowerBound ?? diagnosis.now.lowerBound
-        if let compaction = history.compactions.last(where: { abs($0.second - start) <= 5 }) {
-            facts.append("A compaction began at \(clock(compaction.second)).")
+        if let compaction = history.compactions.last(where: { Second($0).since(start).magnitude <= .seconds(5) }) {
+            facts.append("A compaction began at \(clock(Second(compaction))).")
         }
         if let unknown = names({ $0.gap != nil }) { facts.append("Not measured: \(unknown).") }
-        if let same = names({ $0.gap == nil && $0.now != nil && $0.before != nil && !$0.hasGrown }) {
+        if let same = names({ $0.isCompared && !$0.hasGrown }) {
             facts.append("Not grown: \(same).")
         }
         let long = (0...facts.count).reversed().map { count in

@@ -7,13 +7,13 @@ import enum QuarterdeckModel.CallKind
 
 /// The slowest call of a program in one second, or one that etcd has traced.
 package struct SlowCall: Hashable, Sendable {
-    /// A part of its trace. Times are microseconds.
+    /// A part of its trace.
     package struct Step: Hashable, Sendable {
         package var title: String
         /// From the call's start.
-        package var start: Int
+        package var start: TimeSpan
         /// nil: it had not ended when the call did, so the call did not wait for it.
-        package var length: Int?
+        package var length: TimeSpan?
     }
 
     enum Trace: Hashable, Sendable {
@@ -23,9 +23,9 @@ package struct SlowCall: Hashable, Sendable {
 
     /// Identifies it in its history.
     package var number = 0
-    /// Its start, in microseconds since 1970.
-    package var at: Int64
-    package var microseconds: Int
+    /// Its start.
+    package var at: Moment
+    package var took: TimeSpan
     /// nil: the source does not name it.
     package var program: String?
     package var kind: CallKind
@@ -38,20 +38,22 @@ package struct SlowCall: Hashable, Sendable {
     var trace: Trace?
 
     package var isTraced: Bool { if case .traced = trace { true } else { false } }
-    package var endSecond: Int64 { (at + Int64(microseconds)) / 1_000_000 }
+    package var end: Moment { at.later(by: took) }
+    package var endSecond: Second { Second(end) }
 
     /// The clocks of a node's threads differ by less than this.
-    private static let toleranceMicroseconds: Int64 = 200
+    private static let tolerance = TimeSpan.microseconds(200)
 
     /// Whether this can be its trace. A write is known by its revision, and a read by its time.
     func fits(_ trace: ObservedWay, of node: MemberID) -> Bool {
-        let (length, tolerance) = (Int64(microseconds), Self.toleranceMicroseconds)
-        guard failure == nil, trace.length <= length + tolerance else { return false }
+        let length = TimeSpan.microseconds(trace.length)
+        guard failure == nil, length <= took + Self.tolerance else { return false }
         guard trace.isRead else {
             return revision > 0 && trace.firstRevision <= revision.rawValue && revision.rawValue <= trace.lastRevision
         }
-        return kind == .get && node == member && trace.at >= at - tolerance
-            && abs(at + length - trace.at - trace.length) <= tolerance + length / 20
+        let start = Moment(microseconds: trace.at)
+        return kind == .get && node == member && start >= at.earlier(by: Self.tolerance)
+            && end.since(start.later(by: length)).magnitude <= Self.tolerance + took / 20
     }
 
     /// Its trace, in the order of time. nil: it was not sampled.
@@ -61,40 +63,41 @@ package struct SlowCall: Hashable, Sendable {
         case nil: return nil
         case .sampled(let trace, let node): return steps(of: trace, by: node, voters: voters, name: name)
         case .traced(let traced):
-            var start = 0
+            var start = TimeSpan.zero
             let steps = traced.map { step in
-                defer { start += step.microseconds }
-                return Step(title: step.title, start: start, length: step.microseconds)
+                defer { start = start + step.duration }
+                return Step(title: step.title, start: start, length: step.duration)
             }
-            return steps + [Step(title: "short steps", start: start, length: max(0, microseconds - start))]
+            return steps + [Step(title: "short steps", start: start, length: max(.zero, took - start))]
         }
     }
 
     private func steps(of trace: ObservedWay, by node: MemberID, voters: [MemberID], name: (MemberID) -> String)
         -> [Step]
     {
-        let outside = max(0, microseconds - Int(trace.length))
+        let outside = max(.zero, took - .microseconds(trace.length))
         // Two machines' clocks may differ. That can only move time between the first step and the last.
-        let lead = Int(trace.at - at).clamped(to: 0...outside)
-        let proposed = lead + Int(trace.queue)
-        let agreed = proposed + Int(trace.consensus)
+        let lead = Moment(microseconds: trace.at).since(at).clamped(to: .zero...outside)
+        let proposed = lead + .microseconds(trace.queue)
+        let agreed = proposed + .microseconds(trace.consensus)
         let (own, isForwarded) = (name(node), node != member)
-        var steps = isForwarded ? [Step(title: "\(name(member)) → \(own)", start: 0, length: lead)] : []
-        let queued = isForwarded ? lead : 0
+        var steps = isForwarded ? [Step(title: "\(name(member)) → \(own)", start: .zero, length: lead)] : []
+        let queued = isForwarded ? lead : .zero
         steps.append(Step(title: "queue on \(own)", start: queued, length: proposed - queued))
         if trace.isRead {
-            steps.append(Step(title: "leader confirmed", start: proposed, length: Int(trace.consensus)))
+            steps.append(Step(title: "leader confirmed", start: proposed, length: .microseconds(trace.consensus)))
         } else {
-            let written = trace.logWrite > 0 ? Int(trace.logWrite) : nil
+            let written = trace.logWrite > 0 ? TimeSpan.microseconds(trace.logWrite) : nil
             steps.append(Step(title: "log write on \(own)", start: proposed, length: written))
             steps += voters.filter { $0 != node }.map { voter in
                 let answer = trace.answers.first { $0.member == voter }
-                return Step(title: "answer of \(name(voter))", start: proposed, length: answer.map { Int($0.after) })
+                return Step(
+                    title: "answer of \(name(voter))", start: proposed, length: answer.map { .microseconds($0.after) })
             }
         }
         // The leader applies an entry only when its own log has it.
-        let end = agreed + Int(trace.work)
-        let begun = (proposed + Int(trace.logWrite)).clamped(to: agreed...end)
+        let end = agreed + .microseconds(trace.work)
+        let begun = (proposed + .microseconds(trace.logWrite)).clamped(to: agreed...end)
         steps.append(
             Step(title: trace.isRead ? "read on \(own)" : "apply on \(own)", start: begun, length: end - begun))
         let reply = isForwarded ? "\(own) → \(name(member)), reply" : "reply"
@@ -127,7 +130,7 @@ package struct SlowCalls: Hashable, Sendable {
         all[all.count - 1].number = lastNumber
         guard all.count > Self.limit else { return }
         let newest = all.suffix(Self.limit / 3)
-        let older = all.dropLast(newest.count).filter { call.endSecond - $0.endSecond < LatencySeries.coarseSeconds }
+        let older = all.dropLast(newest.count).filter { call.endSecond.since($0.endSecond) < LatencySeries.coarseSpan }
         let worst = older.sorted(by: SlowCall.isWorse).prefix(Self.limit / 3)
         all = worst.sorted { $0.number < $1.number } + newest
     }
@@ -152,6 +155,6 @@ package struct SlowCalls: Hashable, Sendable {
 extension SlowCall {
     /// Failures come first, and then the slowest.
     package static func isWorse(_ a: SlowCall, _ b: SlowCall) -> Bool {
-        (a.failure == nil ? 0 : 1, a.microseconds, a.number) > (b.failure == nil ? 0 : 1, b.microseconds, b.number)
+        (a.failure == nil ? 0 : 1, a.took, a.number) > (b.failure == nil ? 0 : 1, b.took, b.number)
     }
 }

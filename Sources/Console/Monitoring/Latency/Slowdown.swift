@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// A time in which calls took much longer than before. It is found in the mean of each second: a mean is exact in
@@ -11,56 +12,56 @@ package struct Slowdown: Hashable, Sendable {
     private static let baselineCounts = 3...30
 
     /// From its first slow second until after its last one.
-    package var seconds: Range<Int64>
+    package var seconds: Range<Second>
     /// The normal seconds that it is compared with.
-    package var before: Range<Int64>
+    package var before: Range<Second>
     /// Normal seconds have followed.
     package var isOver = false
 
     /// Twice as long, and by enough that a person would care.
-    static func isSlow(_ microseconds: Int, usual: Int) -> Bool { microseconds >= max(2 * usual, usual + 2_000) }
+    static func isSlow(_ mean: TimeSpan, usual: TimeSpan) -> Bool { mean >= max(usual * 2, usual + .milliseconds(2)) }
 
     /// Whether it is slow against the median of these seconds. Counting is much cheaper than sorting them.
-    private static func isSlow(_ microseconds: Int, amongUsual levels: [Level]) -> Bool {
+    private static func isSlow(_ mean: TimeSpan, amongUsual levels: [Level]) -> Bool {
         var (index, quicker) = (0, 0)
         let needed = (levels.count + 1) / 2
         while quicker < needed, levels.count - index >= needed - quicker {
-            if isSlow(microseconds, usual: levels[index].mean) { quicker += 1 }
+            if isSlow(mean, usual: levels[index].mean) { quicker += 1 }
             index += 1
         }
         return quicker >= needed
     }
 
-    typealias Level = (second: Int64, mean: Int)
+    typealias Level = (second: Second, mean: TimeSpan)
 
     /// A slowdown that has not ended yet.
     private struct Open {
         /// A fall and a new rise by this factor are two slowdowns, even if the calls were never as quick as usual.
-        private static let stepFactor = 3
+        private static let stepFactor: Int64 = 3
 
         var slowdown: Slowdown
-        var slowSeconds = 0
+        var slowCount = 0
         var normalInARow = 0
         private var recent: [Level] = []
-        private var peak = 0
+        private var peak = TimeSpan.zero
         /// The lowest level after a fall from the peak.
-        private var lull: Int?
+        private var lull: TimeSpan?
 
-        init(since: Int64, before: Range<Int64>) { slowdown = Slowdown(seconds: since..<since, before: before) }
+        init(since: Second, before: Range<Second>) { slowdown = Slowdown(seconds: since..<since, before: before) }
 
         /// - Returns: the part before a new rise, which this second has confirmed.
         mutating func add(_ level: Level) -> Slowdown? {
             // The calls of the first second may have hung for several.
-            slowSeconds += recent.isEmpty ? Int(level.second - slowdown.seconds.lowerBound) + 1 : 1
+            slowCount += recent.isEmpty ? slowdown.seconds.lowerBound.distance(to: level.second) + 1 : 1
             normalInARow = 0
-            slowdown.seconds = slowdown.seconds.lowerBound..<level.second + 1
+            slowdown.seconds = slowdown.seconds.lowerBound..<level.second.next
             recent = recent.suffix(Slowdown.leastSlow - 1) + [level]
             let means = recent.map(\.mean)
             guard means.count == Slowdown.leastSlow, let low = means.min(), let high = means.max() else { return nil }
             if let lull, low >= lull * Self.stepFactor {
                 let start = slowdown.seconds.lowerBound
-                let since = Slowdown.start(of: recent[0], notBefore: start + 1)
-                slowdown.seconds = since..<level.second + 1
+                let since = Slowdown.start(of: recent[0], notBefore: start.next)
+                slowdown.seconds = since..<level.second.next
                 (peak, self.lull) = (low, nil)
                 return Slowdown(seconds: start..<since, before: slowdown.before, isOver: true)
             }
@@ -71,8 +72,8 @@ package struct Slowdown: Hashable, Sendable {
     }
 
     /// Calls count in the second in which they end. This is the one in which they began.
-    private static func start(of level: Level, notBefore limit: Int64) -> Int64 {
-        min(level.second, max(limit, level.second - Int64(level.mean / 1_000_000)))
+    private static func start(of level: Level, notBefore limit: Second) -> Second {
+        min(level.second, max(limit, level.second.earlier(by: level.mean)))
     }
 
     /// - Parameter levels: oldest first.
@@ -83,9 +84,9 @@ package struct Slowdown: Hashable, Sendable {
         for level in levels {
             if normal.count >= baselineCounts.lowerBound, isSlow(level.mean, amongUsual: normal) {
                 if open == nil {
-                    let end = normal[normal.count - 1].second + 1
+                    let end = normal[normal.count - 1].second.next
                     // The time to compare with has no earlier slowdown in it.
-                    let clean = normal.filter { $0.second >= found.last?.seconds.upperBound ?? .min }
+                    let clean = normal.filter { $0.second >= found.last?.seconds.upperBound ?? .distantPast }
                     let earlier = clean.count < baselineCounts.lowerBound ? found.last?.before : nil
                     let before = earlier ?? (clean.first ?? normal[0]).second..<end
                     open = Open(since: start(of: level, notBefore: end), before: before)
@@ -97,18 +98,18 @@ package struct Slowdown: Hashable, Sendable {
             if let ended = open, ended.normalInARow >= endingCount {
                 var slowdown = ended.slowdown
                 slowdown.isOver = true
-                if ended.slowSeconds >= leastSlow { found.append(slowdown) }
+                if ended.slowCount >= leastSlow { found.append(slowdown) }
                 open = nil
             }
             guard open == nil else { continue }
             if normal.count == baselineCounts.upperBound { normal.removeFirst() }
             normal.append(level)
         }
-        return found + (open.map { $0.slowSeconds >= leastSlow ? [$0.slowdown] : [] } ?? [])
+        return found + (open.map { $0.slowCount >= leastSlow ? [$0.slowdown] : [] } ?? [])
     }
 }
 
-extension [Int] {
+extension Array where Element: Comparable {
     /// The lower one of two in the middle.
-    var median: Int? { isEmpty ? nil : sorted()[(count - 1) / 2] }
+    var median: Element? { isEmpty ? nil : sorted()[(count - 1) / 2] }
 }

@@ -391,7 +391,7 @@ private struct Inspection {
         // Certain only beyond what both may be wrong by.
         guard
             high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds
-                > Thresholds.clockLimitMilliseconds
+                > Thresholds.clockLimit.milliseconds
         else { return nil }
         let apart = Format.span(milliseconds: high.milliseconds - low.milliseconds)
         // The odd one is farther from the middle.
@@ -410,7 +410,7 @@ private struct Inspection {
             return nil
         }
         let oldest = cluster.members.compactMap(\.startedAt).min()
-        guard let oldest, now - oldest >= Thresholds.compactionMilliseconds else { return nil }
+        guard let oldest, now - oldest >= Thresholds.compactionAge.milliseconds else { return nil }
         return Problem(
             .neverCompacted, .warning,
             cause: "The history has never been compacted: \(Format.count(revision)) revisions in \(age(oldest)) at least. The database grows until its quota is used up.",

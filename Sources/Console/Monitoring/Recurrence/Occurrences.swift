@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The recent occurrences of one sign of trouble. Only a good observation separates two of them, because the exporter
@@ -6,9 +7,9 @@ struct Occurrences: Sendable {
     struct Occurrence: Sendable {
         var from: Moment
         var until: Moment
-        var stalledMilliseconds: Int64
+        var stalled: TimeSpan
         /// A lower bound of the longest wait. 0: not measured.
-        var longestMilliseconds: Int64 = 0
+        var longest = TimeSpan.zero
         /// The member's process was probed all the time, and responded quickly.
         var wasResponsive: Bool = false
 
@@ -16,8 +17,8 @@ struct Occurrences: Sendable {
     }
 
     /// One break of this length may be a part of an occurrence.
-    private static let flickerMilliseconds: Int64 = 2_000
-    private static let memoryMilliseconds: Int64 = 15 * 60_000
+    private static let flicker = TimeSpan.seconds(2)
+    private static let memory = TimeSpan.minutes(15)
     /// Enough for the whole memory at a period of 5 s.
     private static let limit: Int = 200
 
@@ -28,16 +29,16 @@ struct Occurrences: Sendable {
 
     mutating func add(_ next: Occurrence) {
         defer { isOpen = true }
-        let gap: Int64 = all.last.map { next.from - $0.until } ?? .max
-        guard isOpen || gap < 0 || gap < Self.flickerMilliseconds && !hasFlickered, var last = all.popLast() else {
+        let gap: TimeSpan = all.last.map { next.from.since($0.until) } ?? .forever
+        guard isOpen || gap < .zero || gap < Self.flicker && !hasFlickered, var last = all.popLast() else {
             hasFlickered = false
             all = all.suffix(Self.limit - 1) + [next]
             return
         }
         hasFlickered = hasFlickered || !isOpen
         last.until = max(last.until, next.until)
-        last.stalledMilliseconds = min(last.stalledMilliseconds + next.stalledMilliseconds, Self.memoryMilliseconds)
-        last.longestMilliseconds = max(last.longestMilliseconds, next.longestMilliseconds)
+        last.stalled = min(last.stalled + next.stalled, Self.memory)
+        last.longest = max(last.longest, next.longest)
         last.wasResponsive = last.wasResponsive && next.wasResponsive
         all.append(last)
     }
@@ -51,7 +52,7 @@ struct Occurrences: Sendable {
     }
 
     /// Also drops those in the future, after the clock was set back.
-    mutating func forgetOld(at now: Moment) { remove { !(0..<Self.memoryMilliseconds).contains(now - $0.until) } }
+    mutating func forgetOld(at now: Moment) { remove { !(.zero..<Self.memory).contains(now.since($0.until)) } }
 
     /// The occurrences that make this a recurring problem now. Empty: it is not one.
     func recurring(at now: Moment) -> [Occurrence] {
@@ -64,13 +65,13 @@ struct Occurrences: Sendable {
 
     private func longSeries(at now: Moment) -> [Occurrence] {
         var series: [Occurrence] = []
-        var keptUntil: Moment = Moment(milliseconds: 0)
-        for next in all where next.stalledMilliseconds >= Thresholds.Recurrence.longMilliseconds {
+        var keptUntil = Moment.epoch
+        for next in all where next.stalled >= Thresholds.Recurrence.long {
             if let last = series.last,
-                next.from - last.until <= Thresholds.Recurrence.gapMilliseconds || next.from <= keptUntil
+                next.from.since(last.until) <= Thresholds.Recurrence.gap || next.from <= keptUntil
             {
-                let kept: Int64 = Thresholds.Recurrence.keptMilliseconds(period: next.from - last.until)
-                keptUntil = max(keptUntil, next.until.advanced(byMilliseconds: kept))
+                let kept: TimeSpan = Thresholds.Recurrence.kept(period: next.from.since(last.until))
+                keptUntil = max(keptUntil, next.until.later(by: kept))
             } else {
                 series = []
             }
@@ -81,8 +82,10 @@ struct Occurrences: Sendable {
 
     private func frequentSeries(at now: Moment) -> [Occurrence] {
         let (count, window) = Thresholds.Recurrence.frequent
-        let end: Int? = all.indices.dropFirst(count - 1).last { all[$0].from - all[$0 + 1 - count].until <= window }
-        guard let end, now - all[end].until < window else { return [] }
-        return all.filter { all[end].from - $0.until <= window }
+        let end: Int? = all.indices.dropFirst(count - 1).last {
+            all[$0].from.since(all[$0 + 1 - count].until) <= window
+        }
+        guard let end, now.since(all[end].until) < window else { return [] }
+        return all.filter { all[end].from.since($0.until) <= window }
     }
 }

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The rules for trouble that comes and goes. One stall shows in many signs, so only the clearest is reported.
@@ -6,6 +7,9 @@ struct RecurrenceRules {
     private typealias Occurrence = Occurrences.Occurrence
 
     private static let anyCause: String = "Look at the members' logs, disks and processors, and at the network."
+
+    /// The observer's probes are a second apart, so they exclude the process only after so much stalled time.
+    private static let diskRule = DiskRule(conclusiveStall: .milliseconds(1_500))
 
     let trouble: TroubleHistory
     let history: ClusterHistory
@@ -38,7 +42,7 @@ struct RecurrenceRules {
 
     /// `4 times in 80 s`.
     private func frequency(of series: [Occurrence]) -> String {
-        "\(series.count) times in \(Format.age(milliseconds: now - series[0].from))"
+        "\(series.count) times in \(Format.age(now.since(series[0].from)))"
     }
 
     // MARK: Problems
@@ -64,7 +68,7 @@ struct RecurrenceRules {
     private var failovers: [Alert] {
         var list = Occurrences()
         for moment in history.failovers {
-            list.add(Occurrence(from: moment, until: moment, stalledMilliseconds: TroubleHistory.timeoutMilliseconds))
+            list.add(Occurrence(from: moment, until: moment, stalled: TroubleHistory.timeout))
             list.close()
         }
         let series: [Occurrence] = list.recurring(at: now)
@@ -123,7 +127,7 @@ struct RecurrenceRules {
         // A short delay of all members at once is likely one of this machine, or of its link.
         if [.process, .status, .connection].contains(sign), cluster.members.count > 1 {
             list.remove { stall in
-                stall.longestMilliseconds < TroubleHistory.timeoutMilliseconds
+                stall.longest < TroubleHistory.timeout
                     && cluster.members.allSatisfy { !$0.isUp || has(sign, of: $0.id, during: stall) }
             }
         }
@@ -135,12 +139,12 @@ struct RecurrenceRules {
     }
 
     private func alert(_ sign: Sign, of member: MemberState?, _ series: [Occurrence], others: [String]) -> Alert {
-        let longest: Int64 = series.map(\.longestMilliseconds).max() ?? 0
+        let longest: TimeSpan = series.map(\.longest).max() ?? .zero
         let probed: [Occurrence] = series.filter { stall in
             stall.wasResponsive && !has(.process, of: member?.id ?? .none, during: stall)
         }
-        // Probes are a second apart, so they exclude the process only after so much stalled time.
-        let isDisk: Bool = probed.reduce(0) { $0 + $1.stalledMilliseconds } >= 1_500
+        let stalled: TimeSpan = probed.reduce(.zero) { $0.adding($1.stalled) }
+        let isDisk: Bool = Self.diskRule.verdict(on: .stall(stalled), .responsive) == .disk
         var (rule, fact, remedy) = Self.describe(sign, of: member?.name ?? "the leader", isDisk: isDisk)
         // The exporter shows only the rule, which must not point at the disk of a process that was seen to wait.
         let lastWait: Moment? = trouble.occurrences[.stall(.process, member?.id ?? .none)]?.all.last?.until
@@ -148,14 +152,13 @@ struct RecurrenceRules {
             rule = .slowMember
         }
         var text: String = "\(fact) \(frequency(of: series))"
-        if longest >= 100 { text += ", for over \(HistogramTail.text(atLeast: longest))" }
+        if longest >= .milliseconds(100) { text += ", for over \(HistogramTail.text(atLeast: longest))" }
         if !others.isEmpty { text += ", as on \(Format.list(others))" }
         if member == nil { text = text.prefix(1).uppercased() + text.dropFirst() }
         var result: Alert = alert(rule, of: member?.name, since: series[0].from, text + ".", remedy)
         // As in etcd's rule, several fsyncs of over a second in a minute are critical.
-        let level = Int64(Thresholds.fsyncStallMicroseconds.critical / 1_000)
         let last: Moment = series[series.count - 1].from
-        let severe: Int = series.count { $0.longestMilliseconds > level && last - $0.until < 60_000 }
+        let severe: Int = series.count { $0.longest > DiskRule.criticalStall && last.since($0.until) < .minutes(1) }
         if sign == .fsync, severe >= 3 { result.severity = .critical }
         return result
     }
@@ -182,16 +185,18 @@ struct RecurrenceRules {
 
     /// Stalls that were frequent over a member's whole life count until three of their periods were observed.
     private func earlierStalls(of member: MemberState) -> Alert? {
-        guard let (at, totals) = trouble.totals[member.id], let uptime = totals.uptimeMilliseconds else { return nil }
-        func fsyncs(above level: Int) -> Int64 {
-            let least: Int = max(level, trouble.thresholds.diskMicroseconds)
-            return Int64(HistogramTail(totals.fsyncs, aboveMicroseconds: least).count)
+        guard let (at, totals) = trouble.totals[member.id], let uptime = totals.uptime else { return nil }
+        func fsyncs(above level: TimeSpan) -> Int64 {
+            let least: TimeSpan = max(level, trouble.thresholds.disk)
+            return Int64(HistogramTail(totals.fsyncs, above: least).count)
         }
-        let all: Int64 = fsyncs(above: Thresholds.fsyncStallMicroseconds.warning)
+        let all: Int64 = fsyncs(above: DiskRule.stall)
         // One hiccup may delay two fsyncs in a row.
-        let count: Int64 = all > 2 ? all : fsyncs(above: Thresholds.fsyncStallMicroseconds.critical)
-        guard count >= 2, uptime / count <= Thresholds.Recurrence.gapMilliseconds,
-            (0..<Thresholds.Recurrence.keptMilliseconds(period: uptime / count)).contains(now - at),
+        let count: Int64 = all > 2 ? all : fsyncs(above: DiskRule.criticalStall)
+        guard count >= 2 else { return nil }
+        let period: TimeSpan = (uptime / count).truncated(to: .milliseconds(1))
+        guard period <= Thresholds.Recurrence.gap,
+            (.zero..<Thresholds.Recurrence.kept(period: period)).contains(now.since(at)),
             let text = totals.summary(of: member.name)
         else { return nil }
         return alert(.slowFsync, of: member.name, since: at, text, CauseEvidence.diskOrProcessor)

@@ -1,44 +1,47 @@
+import Base
 import QuarterdeckModel
+
+import enum QuarterdeckModel.CallKind
 
 // Finds stalls in the growth of a member's metrics. They also cover the time in which no probe was sent.
 extension TroubleHistory {
     package mutating func take(_ sample: MetricsSample, _ history: ClusterHistory) {
         if sample.activity?[.isRestarted] == 1 { return excuse(since: sample.start, at: sample.at) }
-        let commitLevel: Int = max(Thresholds.commitStallMicroseconds, thresholds.diskMicroseconds)
-        take(.fsync, sample.walFsync, above: thresholds.diskMicroseconds, sample, history)
-        take(.backendCommit, sample.backendCommit, above: commitLevel, sample, history)
+        take(.fsync, sample.walFsync, above: thresholds.disk, sample, history)
+        take(.backendCommit, sample.backendCommit, above: thresholds.commit, sample, history)
         let calls: [String: LatencyHistogram] = sample.calls ?? sample.storeWork ?? [:]
         var writes: LatencyHistogram?
         for kind in [CallKind.put, .txn, .del, .lease] {
             if let times = calls[kind.rawValue], writes?.add(times) == nil { writes = times }
         }
-        take(.writes, writes, above: 2 * thresholds.callMicroseconds, sample, history)
+        take(.writes, writes, above: thresholds.call * 2, sample, history)
         // A large list takes long in a healthy cluster too.
-        take(.reads, calls[CallKind.get.rawValue], above: 8 * thresholds.callMicroseconds, sample, history)
+        take(.reads, calls[CallKind.get.rawValue], above: thresholds.call * 8, sample, history)
         takeCounters(of: sample, hasAlarm: !history.cluster.alarms.isEmpty)
     }
 
     private mutating func take(
-        _ sign: Sign, _ times: LatencyHistogram?, above level: Int, _ sample: MetricsSample, _ history: ClusterHistory
+        _ sign: Sign, _ times: LatencyHistogram?, above level: TimeSpan, _ sample: MetricsSample,
+        _ history: ClusterHistory
     ) {
         guard let times, times.total > 0 else { return }
         let key: Key = .stall(sign, sample.node)
-        let tail = HistogramTail(times, aboveMicroseconds: level)
+        let tail = HistogramTail(times, above: level)
         // Calls wait side by side, so their times add up only as far as their share of all calls shows.
         let share: Double = Double(tail.count) / Double(times.total)
-        let shared: Int64 = max(tail.longestMilliseconds, Int64(share * Double(sample.spanMilliseconds)))
-        let stalled: Int64 = sign == .writes || sign == .reads ? min(shared, tail.milliseconds) : tail.milliseconds
+        let shared: TimeSpan = max(tail.longest, .milliseconds(Int64(share * Double(sample.interval.milliseconds))))
+        let stalled: TimeSpan = sign == .writes || sign == .reads ? min(shared, tail.sum) : tail.sum
         // Many short waits count if they fill a part of the sample.
-        let least: Int64 = max(Thresholds.Recurrence.longMilliseconds, sample.spanMilliseconds / 20)
-        guard tail.longestMilliseconds >= thresholds.stallMilliseconds || stalled >= least else {
+        let least: TimeSpan = max(Thresholds.Recurrence.long, (sample.interval / 20).truncated(to: .milliseconds(1)))
+        guard tail.longest >= thresholds.stall || stalled >= least else {
             if 2 * tail.count < times.total { add(nil, to: key) }
             return
         }
-        let earliest: Moment = sample.start.advanced(byMilliseconds: -tail.longestMilliseconds)
+        let earliest: Moment = sample.start.earlier(by: tail.longest)
         let isResponsive: Bool = CauseEvidence(history, at: sample.at).wasResponsive(sample.node, since: earliest)
         let stall = Occurrence(
-            from: sample.at.advanced(byMilliseconds: -min(stalled, sample.spanMilliseconds)), until: sample.at,
-            stalledMilliseconds: stalled, longestMilliseconds: tail.longestMilliseconds, wasResponsive: isResponsive)
+            from: sample.at.earlier(by: min(stalled, sample.interval)), until: sample.at,
+            stalled: stalled, longest: tail.longest, wasResponsive: isResponsive)
         let wasOpen: Bool = occurrences[key]?.isOpen == true
         add(stall, to: key)
         // A burst may continue in the next sample, unless it began before this one and quick records have followed.
@@ -48,7 +51,7 @@ extension TroubleHistory {
 
     private mutating func takeCounters(of sample: MetricsSample, hasAlarm: Bool) {
         let activity: MemberActivity = sample.activity ?? MemberActivity()
-        let long: Int64 = Thresholds.Recurrence.longMilliseconds
+        let long: TimeSpan = Thresholds.Recurrence.long
         func hasGrown(_ name: String) -> Bool { sample.series?.growth.keys.contains { $0.hasPrefix(name) } == true }
         // Single calls fail in any cluster, when their clients cancel them or their tokens expire.
         let failed: Int = max(sample.proposalsFailed, sample.failedCalls ?? 0)
@@ -57,33 +60,33 @@ extension TroubleHistory {
         let isFailing: Bool = failed >= 3 && 100 * failed >= served || refused >= 10 && 5 * refused >= served
         // A leader that has lost its office over late heartbeats was stalled for an election timeout.
         // Single ones harm no client: etcd counts a heartbeat that is 100 ms late, once for each follower.
-        let lateness: Int64 = sample.leaderChanges > 0 ? long : sample.lateHeartbeats ?? 0 >= 10 ? long / 2 : 0
-        let stalls: [(sign: Sign, milliseconds: Int64)] = [
-            (.defragmentation, Int64(activity[.defragmentationMilliseconds])),
-            (.disconnection, hasGrown("etcd_network_disconnected_peers_total") ? long : 0),
-            (.readIndex, hasGrown("etcd_server_slow_read_indexes_total") ? long : 0),
-            (.heartbeats, sample.lateHeartbeats == nil ? 0 : lateness),
-            (.failures, isFailing && !hasAlarm ? long : 0),
+        let lateness: TimeSpan = sample.leaderChanges > 0 ? long : sample.lateHeartbeats ?? 0 >= 10 ? long / 2 : .zero
+        let stalls: [(sign: Sign, stalled: TimeSpan)] = [
+            (.defragmentation, .milliseconds(Int64(activity[.defragmentationMilliseconds]))),
+            (.disconnection, hasGrown("etcd_network_disconnected_peers_total") ? long : .zero),
+            (.readIndex, hasGrown("etcd_server_slow_read_indexes_total") ? long : .zero),
+            (.heartbeats, sample.lateHeartbeats == nil ? .zero : lateness),
+            (.failures, isFailing && !hasAlarm ? long : .zero),
         ]
-        for (sign, milliseconds) in stalls {
+        for (sign, stalled) in stalls {
             let key: Key = .stall(sign, sample.node)
-            let stall = Occurrence(from: sample.at, until: sample.at, stalledMilliseconds: milliseconds)
-            let isStall: Bool = milliseconds >= min(long, thresholds.stallMilliseconds)
+            let stall = Occurrence(from: sample.at, until: sample.at, stalled: stalled)
+            let isStall: Bool = stalled >= min(long, thresholds.stall)
             add(isStall ? stall : nil, to: key)
             if isStall, sample.leaderChanges > 0, sign == .heartbeats || sign == .readIndex {
                 // The next stall will be another member's. All samples of one election overlap.
                 let ofLeader: Key = .stall(.readIndex, .none)
-                let start: Moment = min(sample.at, sample.start.advanced(byMilliseconds: 2_000))
-                add(Occurrence(from: start, until: sample.at, stalledMilliseconds: long), to: ofLeader)
+                let start: Moment = min(sample.at, sample.start.later(by: .seconds(2)))
+                add(Occurrence(from: start, until: sample.at, stalled: long), to: ofLeader)
                 add(nil, to: ofLeader)
             }
             // One event may span a few samples. Counts that continue beside served writes are further events.
-            let isLong: Bool = occurrences[key]?.all.last.map { $0.until - $0.from >= 4_000 } ?? false
+            let isLong: Bool = occurrences[key]?.all.last.map { $0.until.since($0.from) >= .seconds(4) } ?? false
             if sign == .defragmentation || isLong && served > failed + refused { add(nil, to: key) }
         }
     }
 }
 
 extension MetricsSample {
-    fileprivate var start: Moment { at.advanced(byMilliseconds: -spanMilliseconds) }
+    fileprivate var start: Moment { at.earlier(by: interval) }
 }

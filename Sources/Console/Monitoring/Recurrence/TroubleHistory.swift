@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// Remembers stalls and passing problems for `RecurrenceRules`. A value without clock or I/O.
@@ -26,9 +27,9 @@ package struct TroubleHistory: Sendable {
     /// All causes of slowness count as this problem.
     static let slowness: Problem.Kind = .alert(.slowCalls, nil)
     /// The elections and lost connections of planned work are this close to it.
-    private static let plannedMilliseconds: Int64 = 10_000
+    private static let plannedSpan = TimeSpan.seconds(10)
     /// Just below the shortest timeout of a probe, and an election timeout.
-    static let timeoutMilliseconds: Int64 = 900
+    static let timeout = TimeSpan.milliseconds(900)
 
     let thresholds: Thresholds
     private(set) var occurrences: [Key: Occurrences] = [:]
@@ -37,7 +38,7 @@ package struct TroubleHistory: Sendable {
     /// From the first page of each member.
     private(set) var totals: [MemberID: (at: Moment, totals: StallTotals)] = [:]
     /// The usual duration of each probe.
-    private var baselines: [Key: Int64] = [:]
+    private var baselines: [Key: TimeSpan] = [:]
     private var members: [MemberState] = []
     private var faults: [Fault] = []
     private var historyNumber: Int?
@@ -47,10 +48,10 @@ package struct TroubleHistory: Sendable {
     package init(_ thresholds: Thresholds) { self.thresholds = thresholds }
 
     /// The time since the last stall. nil: none is remembered.
-    func millisecondsSinceStall(at now: Moment) -> Int64? {
-        occurrences.compactMap { key, list -> Int64? in
+    func timeSinceStall(at now: Moment) -> TimeSpan? {
+        occurrences.compactMap { key, list -> TimeSpan? in
             guard case .stall = key else { return nil }
-            return list.all.last.map { now - $0.from }
+            return list.all.last.map { now.since($0.from) }
         }.min()
     }
 
@@ -91,7 +92,7 @@ package struct TroubleHistory: Sendable {
     package mutating func excuse(since start: Moment, at now: Moment) {
         plannedAt = now
         for key in occurrences.keys where !key.isAbsence {
-            occurrences[key]?.remove { start - $0.until < Self.plannedMilliseconds }
+            occurrences[key]?.remove { start.since($0.until) < Self.plannedSpan }
         }
     }
 
@@ -102,7 +103,7 @@ package struct TroubleHistory: Sendable {
         }
         // A playground shares its processors with this console, and its faults are the user's.
         if isPlayground, !key.isAboutDisk { return }
-        if let plannedAt, occurrence.from - plannedAt < Self.plannedMilliseconds, !key.isAbsence { return }
+        if let plannedAt, occurrence.from.since(plannedAt) < Self.plannedSpan, !key.isAbsence { return }
         occurrences[key, default: Occurrences()].add(occurrence)
     }
 
@@ -110,7 +111,7 @@ package struct TroubleHistory: Sendable {
 
     /// - Parameter isConfirmed: a whole inspection has found them. Otherwise a problem needs two looks.
     package mutating func take(_ found: [Problem], isConfirmed: Bool, at now: Moment) {
-        let weight: Int64 = Thresholds.Recurrence.longMilliseconds / (isConfirmed ? 1 : 2)
+        let weight: TimeSpan = Thresholds.Recurrence.long / (isConfirmed ? 1 : 2)
         var present: Set<Problem.Kind> = []
         for problem in found where problem.severity > .note && !problem.isRecurring && problem.kind.comesAndGoes {
             let kind: Problem.Kind = problem.kind.rule?.isAboutSpeed == true ? Self.slowness : problem.kind
@@ -118,7 +119,7 @@ package struct TroubleHistory: Sendable {
             // Slow calls outlast their cause by some seconds. That text would hide the cause until the next time.
             let isTail: Bool = problem.kind == Self.slowness && occurrences[.problem(kind)]?.isOpen == true
             if !isTail { problems[kind] = problem }
-            add(Occurrence(from: now, until: now, stalledMilliseconds: weight), to: .problem(kind))
+            add(Occurrence(from: now, until: now, stalled: weight), to: .problem(kind))
         }
         // One outage may show the same problem at its start and at its end, and others in between.
         let newest: Moment? = present.compactMap { occurrences[.problem($0)]?.all.last?.from }.max()
@@ -126,26 +127,27 @@ package struct TroubleHistory: Sendable {
             // A lost quorum, or a pause in the evidence, hides an absence. Only the member's return ends it.
             if case .down(let id) = kind, members.contains(where: { $0.id == id && !$0.isUp }) { continue }
             guard let start = occurrences[.problem(kind)]?.all.last?.from else { continue }
-            if newest.map({ start - $0 > Self.plannedMilliseconds }) ?? true { add(nil, to: .problem(kind)) }
+            if newest.map({ start.since($0) > Self.plannedSpan }) ?? true { add(nil, to: .problem(kind)) }
         }
     }
 
     /// Takes the duration of a probe, also of one that has timed out.
     package mutating func take(
-        _ sign: Sign, of member: MemberID, milliseconds: Int64, _ history: ClusterHistory, at now: Moment
+        _ sign: Sign, of member: MemberID, took: TimeSpan, _ history: ClusterHistory, at now: Moment
     ) {
         let key: Key = .stall(sign, member)
-        let usual: Int64 = min(baselines[key] ?? milliseconds, milliseconds)
+        let usual: TimeSpan = min(baselines[key] ?? took, took)
         // The baseline follows a longer link slowly.
-        baselines[key] = usual + 1
-        let wait: Int64 = milliseconds - usual
-        let start: Moment = now.advanced(byMilliseconds: -milliseconds)
+        baselines[key] = usual + .milliseconds(1)
+        let wait: TimeSpan = took - usual
+        let start: Moment = now.earlier(by: took)
         // A long link loses packets, and a probe waits only for the rest of a stall.
-        let isStall: Bool = wait >= thresholds.stallMilliseconds + max(usual, min(10 * usual, 600))
-        let stall = Occurrence(from: start, until: now, stalledMilliseconds: wait * 3 / 2, longestMilliseconds: wait)
+        let isStall: Bool = wait >= thresholds.stall + max(usual, min(usual * 10, .milliseconds(600)))
+        let stalled: TimeSpan = (wait * 3 / 2).truncated(to: .milliseconds(1))
+        let stall = Occurrence(from: start, until: now, stalled: stalled, longest: wait)
         add(isStall ? stall : nil, to: key)
-        guard history.latency.leader(at: start.second - 1) == member else { return }
-        if !isStall || wait >= Self.timeoutMilliseconds { add(isStall ? stall : nil, to: .stall(sign, .none)) }
+        guard history.latency.leader(at: Second(start).previous) == member else { return }
+        if !isStall || wait >= Self.timeout { add(isStall ? stall : nil, to: .stall(sign, .none)) }
     }
 
     /// Takes each page of a member, and keeps the first.

@@ -21,7 +21,7 @@ struct LedgerDifference {
     private static let leastCalls = 100
     private static let leastBytes = 500_000
     private static let rowLimit = 8
-    private static let stallMicroseconds = Thresholds.Findings.clientStallMicroseconds
+    private static let stallMicroseconds = Thresholds.Findings.clientStall.microseconds
 
     private(set) var query = LedgerQuery()
     /// By the number of the program.

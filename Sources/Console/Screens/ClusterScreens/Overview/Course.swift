@@ -55,16 +55,16 @@ extension OverviewScreen {
         }.filter(hasData)
     }
 
-    private var curveSeconds: Range<Int64> { now.second - Int64(courseSeconds) - 5..<now.second + 1 }
+    private var curveSeconds: Range<Second> { Second(now).advanced(by: -courseSeconds - 5)..<Second(now).next }
 
     /// The kinds of calls whose whole time is known, and that were made in the last ten minutes.
     var timedKinds: [CallKind] {
-        let (latency, second, members) = (latency, now.second, cluster.members.map(\.id))
+        let (latency, second, members) = (latency, Second(now), cluster.members.map(\.id))
         guard !latency.series.isEmpty else { return [] }
         guard latency.source(of: LatencyScope(.calls(.put)), at: second) != .store else { return [] }
         return [CallKind.put, .get, .txn, .del].filter { kind in
             latency.keys(LatencyScope(.calls(kind)), members: members, at: second).contains {
-                latency.series[$0]?.fine.last?.second ?? 0 > second - 600
+                latency.series[$0]?.fine.last?.second ?? .epoch > second.earlier(by: .minutes(10))
             }
         }
     }
@@ -74,8 +74,8 @@ extension OverviewScreen {
         for slot in source.groups.flatMap({ latency.slots($0, curveSeconds) }) {
             guard let value = slot.percentile(0.99) else { continue }
             // A page of metrics has the figures since the one before.
-            for second in slot.second - min(slot.span, Self.longestPageGap) + 1...slot.second {
-                slowest[second] = max(value, slowest[second] ?? 0)
+            for second in max(slot.firstSecond, slot.second.earlier(by: Self.longestPageGap).next)...slot.second {
+                slowest[second.start.second] = max(Int(value.microseconds), slowest[second.start.second] ?? 0)
             }
         }
         return LatencyCurve(title: source.title, slowest: slowest)
@@ -85,7 +85,7 @@ extension OverviewScreen {
         let slowest = source.slowest
         let (newest, present) = (slowest.keys.max() ?? 0, now.second)
         // The figures of the last seconds are still on their way.
-        let patience = cluster.kind == .attached ? LatencySeries.coarseStep + 1 : 2
+        let patience = cluster.kind == .attached ? LatencySeries.coarseStep.count(of: .seconds(1)) + 1 : 2
         return Curve(
             title: source.title,
             value: { from, to in
@@ -95,8 +95,8 @@ extension OverviewScreen {
             }, text: { Format.milliseconds($0) })
     }
 
-    /// In seconds. After that, nothing was measured.
-    private static let longestPageGap: Int64 = 20
+    /// After that, nothing was measured.
+    private static let longestPageGap = TimeSpan.seconds(20)
 
     /// Grows with the session, so that the curves are never mostly empty.
     private var courseSeconds: Int {

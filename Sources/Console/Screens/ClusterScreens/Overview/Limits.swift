@@ -49,9 +49,9 @@ extension OverviewScreen {
             list.append(Limit(title: "unused space in it", value: "\(worst.percent) %", bound: "50 %", share: worst.percent * 2, member: worst.name))
         }
         list += [
-            latencyLimit("log fsync, p99", .walFsync, Thresholds.goodFsyncMicroseconds),
-            latencyLimit("backend commit, p99", .backendCommit, Thresholds.commitStallMicroseconds),
-            latencyLimit("peer round trip, p99", .peerRoundTrip, Thresholds.roundTripMicroseconds),
+            latencyLimit("log fsync, p99", .walFsync, Thresholds.goodFsync),
+            latencyLimit("backend commit, p99", .backendCommit, Thresholds.commitStall),
+            latencyLimit("peer round trip, p99", .peerRoundTrip, Thresholds.roundTrip),
         ].compactMap(\.self)
         if let failure = cluster.metricsFailure {
             list.append(Limit(title: "latencies", value: "—", bound: "", remark: "no member shows its /metrics: \(failure). --metrics-endpoints names other addresses"))
@@ -59,8 +59,8 @@ extension OverviewScreen {
         return list + counts
     }
 
-    private func latencyLimit(_ title: String, _ source: LatencySource, _ limit: Int) -> Limit? {
-        let second = now.milliseconds / 1_000
+    private func latencyLimit(_ title: String, _ source: LatencySource, _ level: TimeSpan) -> Limit? {
+        let limit = level.microseconds
         let figures = cluster.members.compactMap { member -> (name: String, p99: Int, isRough: Bool)? in
             guard let sum = latencySum(source, of: member.id, seconds: Self.minutes * 60),
                 let p99 = sum.quantile(0.99)
@@ -72,8 +72,8 @@ extension OverviewScreen {
         let hour =
             isLarge
             ? (0..<60).map { minute -> Int? in
-                let start = second - Int64(60 - minute) * 60
-                return keys.compactMap { latency.sum([$0], start..<start + 60)?.histogram.quantile(0.99) }.max()
+                let start = Second(now).advanced(by: (minute - 60) * 60)
+                return keys.compactMap { latency.sum([$0], start..<start.advanced(by: 60))?.histogram.quantile(0.99) }.max()
             } : []
         return Limit(
             title: title, value: (worst.isRough ? "≤" : "") + Format.milliseconds(worst.p99), bound: "\(limit / 1_000) ms",
@@ -84,11 +84,11 @@ extension OverviewScreen {
     /// Events that should be rare, over the time for which they are known.
     private var counts: [Limit] {
         guard let first = latency.counts.keys.min() else { return [] }
-        let known = min(LatencyHistory.countSeconds, now.second - first)
-        let recent = latency.counts.filter { $0.key >= now.second - known }.values
+        let known = min(LatencyHistory.countSpan, Second(now).since(first))
+        let recent = latency.counts.filter { $0.key >= Second(now).earlier(by: known) }.values
         func count(_ title: String, _ part: (LatencyHistory.Counts) -> Int?) -> Limit? {
             let figures = recent.compactMap(part), sum = figures.reduce(0, +)
-            return figures.isEmpty ? nil : Limit(title: title, value: Format.count(sum), bound: "in \(Format.age(milliseconds: known * 1_000))", isHigh: sum > 0)
+            return figures.isEmpty ? nil : Limit(title: title, value: Format.count(sum), bound: "in \(Format.age(known))", isHigh: sum > 0)
         }
         return [count("failed proposals", \.failedProposals), count("leader changes", \.leaderChanges)].compactMap(\.self)
     }

@@ -86,11 +86,11 @@ extension OverviewScreen {
             Column("NODE", nameWidth, rank: 0, name(nameWidth)), Column("ROLE", 11, rank: 1, role),
             Column("CLIENT ADDRESS", max(14, members.map(\.endpoint.cellWidth).max() ?? 0), rank: addressRank) { .text($0.member.endpoint, .dim) },
             Column("BEHIND", 7, .right, rank: 2, figure(lag(of:), { $0 < 1_000_000 ? count($0) : Format.short(Int(clamping: $0)) }, isHigh: { $0 >= Thresholds.highLagEntries })),
-            Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Thresholds.highLatencyMicroseconds })),
+            Column("ROUND TRIP", 10, .right, rank: 4, figure(trip, milliseconds, isHigh: { $0 >= Thresholds.highLatency.microseconds })),
             Column("LOG FSYNC", 9, .right, rank: 5) { row in
                 guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
                 let text = (row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync)
-                return .text(text, fsync > Thresholds.goodFsyncMicroseconds ? .warn : .dim)
+                return .text(text, fsync > Thresholds.goodFsync.microseconds ? .warn : .dim)
             },
             Column("DATABASE", 8, .right, rank: 6, figure(\.limitedBytes, { Format.bytes(Int($0)) })),
             Column("UP", 7, .right, rank: 3, upTime),

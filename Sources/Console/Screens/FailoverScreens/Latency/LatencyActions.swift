@@ -81,7 +81,7 @@ extension LatencyScreen {
 
     private mutating func moveCursor(_ delta: Int) {
         let axis = axis
-        let column = (state.cursor.flatMap { axis.column(of: $0.second) } ?? axis.count) + delta
+        let column = (state.cursor.flatMap { axis.column(of: Second($0)) } ?? axis.count) + delta
         state.cursor = column >= axis.count ? nil : axis.start(of: max(0, column))
     }
 
@@ -116,13 +116,15 @@ extension LatencyScreen {
             case .workloadQueue, .reading, .trip, .localCall, .status, .ownWrite, .ownRead, .confirmation: "\(what)"
             }
         }
+        let step = LatencySeries.coarseStep.count(of: .seconds(1))
         var text = "time_ms,what,node,seconds,count,p50_us,p90_us,p99_us,p999_us,max_us,mean_us\n"
         for key in latency.series.keys.sorted(by: { (name($0.what), $0.node) < (name($1.what), $1.node) }) {
             let head = "\(name(key.what)),\(key.node == 0 ? "" : Format.cell(self.name(of: key.node)))"
             for slot in latency.series[key]?.coarse ?? [] {
-                let times = [0.5, 0.9, 0.99, 0.999].map(slot.histogram.quantile) + [slot.maximum, slot.histogram.mean]
-                let cells = times.map { $0.map(String.init) ?? "" }.joined(separator: ",")
-                text += "\(slot.second * 1_000),\(head),\(LatencySeries.coarseStep),\(slot.histogram.total),\(cells)\n"
+                let times =
+                    [0.5, 0.9, 0.99, 0.999].map(slot.histogram.upperBound) + [slot.maximum, slot.histogram.mean]
+                let cells = times.map { $0.map { String($0.microseconds) } ?? "" }.joined(separator: ",")
+                text += "\(slot.second.start.milliseconds),\(head),\(step),\(slot.histogram.total),\(cells)\n"
             }
         }
         return Array(text.utf8)

@@ -21,7 +21,7 @@ extension LatencyScreen {
         let start = inside.column + Self.labelWidth
         let end = max(start, inside.endColumn - (showsAllFigures ? figuresWidth(in: inside) : Self.valueWidth))
         return SecondsAxis(
-            cells: start..<end, windowSeconds: LatencyState.windows[state.choices.window], newest: now.second - 1)
+            cells: start..<end, window: LatencyState.windows[state.choices.window], newest: Second(now).previous)
     }
 
     func chartLayout(_ rect: Rect) -> ChartLayout {
@@ -53,7 +53,7 @@ extension LatencyScreen {
             drawColumns(&canvas, layout.plot, diagnosis, axis)
         }
         drawEvents(&canvas, layout.events, axis)
-        guard let column = state.cursor.flatMap({ axis.column(of: $0.second) }) else { return }
+        guard let column = state.cursor.flatMap({ axis.column(of: Second($0)) }) else { return }
         let rows = (showsAllFigures ? layout.parts : layout.events).endRow - inside.row
         canvas.background(
             Rect(column: axis.cell(of: column), row: inside.row, columns: axis.width, rows: rows), .select)
@@ -89,8 +89,8 @@ extension LatencyScreen {
         canvas.textRight("0", endingAt: end, rect.endRow - 1, .ink(.faint))
         let slow = isHarmful(diagnosis) ? diagnosis.slowdown?.seconds : nil
         for case (let column, let mean?) in state.plot.means.prefix(axis.count).enumerated() {
-            let second = axis.start(of: column).second
-            let isSlow = slow?.overlaps(second..<second + axis.step) ?? false
+            let second = axis.second(of: column)
+            let isSlow = slow?.overlaps(second..<second.later(by: axis.step)) ?? false
             let place = Rect(column: axis.cell(of: column), row: rect.row, columns: axis.width, rows: rect.rows)
             canvas.column(mean, of: top, place, .ink(isSlow ? .warn : .series1))
         }
@@ -98,10 +98,11 @@ extension LatencyScreen {
 
     /// The present mean, right of the chart and at its height.
     private func drawMean(_ canvas: inout Canvas, _ rect: Rect, _ diagnosis: LatencyDiagnosis) {
-        guard !rect.isEmpty, let mean = diagnosis.meanNow else { return }
+        guard !rect.isEmpty, let time = diagnosis.meanNow else { return }
+        let mean = time.chartValue
         let band = state.plot.heatMap.map { map in map.edges.firstIndex { $0 >= mean } ?? map.edges.count - 1 }
         let level = (band ?? min(mean, state.plot.top) * rect.rows / state.plot.top).clamped(to: 0...rect.rows - 1)
-        let text = mean < 999_500 ? LatencyText.time(mean) : LatencyBands.label(mean)
+        let text = mean < 999_500 ? LatencyText.time(time) : LatencyBands.label(mean)
         canvas.textRight(
             text, endingAt: rect.endColumn, rect.endRow - 1 - level, .ink(isHarmful(diagnosis) ? .warn : .title, .bold))
     }
@@ -156,11 +157,10 @@ extension LatencyScreen {
     }
 
     /// A dash for nil. A figure of a server's buckets is an upper bound.
-    static func time(_ microseconds: Int?, _ slot: LatencySeries.Slot? = nil) -> Span {
-        guard let microseconds else { return Span("—", .faint) }
-        let text =
-            microseconds >= 10_000_000 ? "\(Format.short(microseconds / 1_000_000)) s" : LatencyText.time(microseconds)
-        return Span((slot?.histogram.isRough == true ? "≤" : "") + text, Style.latency(microseconds))
+    static func time(_ time: TimeSpan?, _ slot: LatencySeries.Slot? = nil) -> Span {
+        guard let time else { return Span("—", .faint) }
+        let text = time >= .seconds(10) ? "\(Format.short(time.count(of: .seconds(1)))) s" : LatencyText.time(time)
+        return Span((slot?.histogram.isRough == true ? "≤" : "") + text, Style.latency(time.chartValue))
     }
 
     static func time(_ slot: LatencySeries.Slot?, _ share: Double) -> Span { time(slot?.percentile(share), slot) }

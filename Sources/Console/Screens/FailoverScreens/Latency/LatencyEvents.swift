@@ -28,7 +28,7 @@ extension LatencyScreen {
         let faults = latency.faults.reversed()
         marks += faults.map { span in
             // One phrase can start a fault on each node, and the axis has room for one label.
-            let others = faults.count { abs($0.fault.since - span.fault.since) < 1_000 } - 1
+            let others = faults.count { $0.fault.since.since(span.fault.since).magnitude < .seconds(1) } - 1
             let label = faultLine(span.fault.fault) + (others > 0 ? " and \(others) more" : "")
             return Mark(at: span.fault.since, glyph: "▲", slot: .warn, label: label)
         }
@@ -50,17 +50,17 @@ extension LatencyScreen {
             for cell in free { isFree[cell] = false }
         }
         let placed = marks(since: axis.start(of: 0)).compactMap { mark in
-            axis.column(of: min(mark.at.second, now.second - 1)).map { (mark, axis.cell(of: $0)) }
+            axis.column(of: min(Second(mark.at), Second(now).previous)).map { (mark, axis.cell(of: $0)) }
         }
         for (mark, cell) in placed { put(String(mark.glyph), at: [cell], .ink(mark.slot, .bold)) }
-        let age = "-\(Format.age(milliseconds: Int64(axis.seconds.count) * 1_000)) "
+        let age = "-\(Format.age(axis.seconds.length)) "
         put(age, at: [axis.cells.lowerBound, axis.cells.lowerBound - age.cellWidth], .ink(.faint))
         for (index, (mark, cell)) in placed.enumerated() {
             // Several faults may be healed at once.
             if placed[..<index].contains(where: { $0.0.label == mark.label && abs($0.1 - cell) <= 1 }) { continue }
             put(" \(mark.label) ", at: [cell + 1, cell - mark.label.cellWidth - 2], .ink(.dim))
         }
-        if let cursor = state.cursor, let column = axis.column(of: cursor.second) {
+        if let cursor = state.cursor, let column = axis.column(of: Second(cursor)) {
             let clock = Format.clock(cursor, zone: timeZone)
             put(" \(clock) ", at: [axis.cell(of: column) - 5, axis.cell(of: column) - 10], .ink(.faint))
         }

@@ -35,7 +35,7 @@ extension LatencyScreen {
             let values = curve(of: suspect, axis)
             figures.curves[suspect.kind] = values
             if suspect.kind == .load {
-                figures.loadTop = ChartScale.top(of: values, atLeast: max(10, 3 * (suspect.before ?? 0)))
+                figures.loadTop = ChartScale.top(of: values, atLeast: max(10, 3 * (suspect.rateBefore ?? 0)))
             } else {
                 figures.timeTop = ChartScale.top(of: values, atLeast: max(figures.timeTop, state.plot.top))
             }
@@ -44,12 +44,15 @@ extension LatencyScreen {
     }
 
     private func curve(of suspect: LatencySuspect, _ axis: SecondsAxis) -> [Int?] {
-        if suspect.keys.isEmpty { return (0..<axis.count).map { latency.counts[axis.start(of: $0).second]?.proposals } }
-        var values = axis.columns(latency.slots(suspect.keys, axis.seconds)).map { $0.flatMap(suspect.value) }
-        if suspect.kind == .load, let since = latency.countedSince(suspect.keys) {
-            let end = latency.quietSeconds(suspect.keys, at: now.second) == nil ? now.second - 2 : now.second
+        if suspect.keys.isEmpty { return (0..<axis.count).map { latency.counts[axis.second(of: $0)]?.proposals } }
+        let slots = axis.columns(latency.slots(suspect.keys, axis.seconds))
+        guard suspect.kind == .load else { return slots.map { $0.flatMap(suspect.time)?.chartValue } }
+        var values: [Int?] = slots.map { slot in slot.map { $0.perSecond($0.histogram.total) } }
+        if let since = latency.countedSince(suspect.keys) {
+            let present = Second(now)
+            let end = latency.quietSeconds(suspect.keys, at: present) == nil ? present.advanced(by: -2) : present
             for column in values.indices where values[column] == nil {
-                let second = axis.start(of: column).second
+                let second = axis.second(of: column)
                 if second >= since, second < end { values[column] = 0 }
             }
         }
@@ -112,9 +115,8 @@ extension LatencyScreen {
             canvas.text(gap, start, row.row, width: row.endColumn - start, .ink(.faint))
             return
         }
-        var figures = [suspect.before, suspect.now].map { value in
-            suspect.kind == .load ? value.map { Span(Format.short($0), .text) } ?? Self.time(nil) : Self.time(value)
-        }
+        let rates = [suspect.rateBefore, suspect.rateNow].map { rate in rate.map { Span(Format.short($0), .text) } }
+        var figures = zip(rates, [suspect.before, suspect.now]).map { $0 ?? Self.time($1) }
         if isCause { figures[1].style = .ink(.warn, .bold) }
         let top = suspect.kind == .load ? state.figures.loadTop : state.figures.timeTop
         let scale = suspect.kind == .load && axis != nil ? "0–\(Format.short(top)) " : ""
@@ -122,7 +124,7 @@ extension LatencyScreen {
         guard let axis, let values = state.figures.curves[suspect.kind] else { return }
         let cells = values.flatMap { repeatElement($0, count: axis.width) }
         canvas.sparkline(cells, axis.cells.lowerBound, row.row, width: axis.cells.count, maximum: top) { value in
-            .slot(isCause && value > 2 * (suspect.before ?? 0) ? .warn : .series1)
+            .slot(isCause && value > 2 * (suspect.before?.chartValue ?? 0) ? .warn : .series1)
         }
     }
 

@@ -56,7 +56,7 @@ extension LatencyScreen {
     /// Only the parts that have grown, and the unexplained rest.
     private func shares(_ diagnosis: LatencyDiagnosis) -> [Part] {
         let causes = diagnosis.causes.map { cause in
-            let change = "\(Format.milliseconds(cause.before ?? 0)) → \(Self.time(cause.now).text)"
+            let change = "\(LatencyText.number(cause.before ?? .zero)) → \(Self.time(cause.now).text)"
             return Part(
                 name: cause.kind.rawValue, value: cause.percent, figure: "\(Self.percent(cause.percent))  \(change)",
                 owner: cause.owner, slot: isHarmful(diagnosis) ? .warn : .series1)
@@ -72,7 +72,7 @@ extension LatencyScreen {
         let kinds: [LatencySuspect.Kind] = isRead ? [.network, .read, .process] : [.network, .disk, .apply, .process]
         let parts = diagnosis.suspects.filter { kinds.contains($0.kind) || $0.kind == .link }.map { suspect in
             Part(
-                name: suspect.kind.rawValue, value: suspect.gap == nil ? suspect.now ?? 0 : 0,
+                name: suspect.kind.rawValue, value: suspect.gap == nil ? suspect.now?.chartValue ?? 0 : 0,
                 figure: Self.time(suspect.now).text.leftPadded(8), owner: suspect.owner, gap: suspect.gap)
         }
         // Whole milliseconds, so that noise does not exchange the rows.

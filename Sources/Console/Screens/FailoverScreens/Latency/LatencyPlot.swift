@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -35,10 +36,11 @@ struct LatencyPlot: Hashable, Sendable {
         _ columns: [LatencySeries.Slot?], _ diagnosis: LatencyDiagnosis, rows: Int, hadManyCalls: Bool,
         wantsHeatMap: Bool
     ) {
-        means = columns.map { $0?.histogram.mean }
+        means = columns.map { $0?.histogram.mean?.chartValue }
         // The usual level takes the lowest quarter, unless it is slow itself.
-        let usual = min(4 * (diagnosis.meanBefore ?? diagnosis.meanNow ?? 0), Thresholds().callMicroseconds)
-        top = ChartScale.top(of: means, atLeast: max(usual, diagnosis.meanNow ?? 0, ChartScale.calmMicroseconds))
+        let usual = min((diagnosis.meanBefore ?? diagnosis.meanNow ?? .zero) * 4, Thresholds().call).chartValue
+        let present = diagnosis.meanNow?.chartValue ?? 0
+        top = ChartScale.top(of: means, atLeast: max(usual, present, ChartScale.calmMicroseconds))
         let counts = columns.compactMap { $0?.histogram.total }.sorted()
         guard !isEmpty else { return }
         hasManyCalls = counts[counts.count / 2] >= (hadManyCalls ? Self.heatMapCalls.stop : Self.heatMapCalls.start)
@@ -48,8 +50,13 @@ struct LatencyPlot: Hashable, Sendable {
         guard let whole else { return }
         let bands = LatencyBands(whole.histogram, rows: rows, reaching: max(usual, ChartScale.calmMicroseconds))
         let rates = columns.map { slot in
-            slot.map { slot in bands.counts(slot.histogram).map { $0 > 0 ? max(1, $0 / Int(slot.span)) : 0 } } ?? []
+            slot.map { slot in bands.counts(slot.histogram).map { $0 > 0 ? max(1, slot.perSecond($0)) : 0 } } ?? []
         }
         heatMap = HeatMap(edges: bands.edges, counts: rates)
     }
+}
+
+extension TimeSpan {
+    /// The charts' scales are in microseconds.
+    var chartValue: Int { Int(microseconds) }
 }

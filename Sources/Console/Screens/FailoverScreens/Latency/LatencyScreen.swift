@@ -57,8 +57,9 @@ struct LatencyScreen: Screen {
             )
         }
         let judged = judgedSeconds
-        if world.elections.time.wasSlowed(from: judged.lowerBound * 1_000_000, to: (judged.upperBound + 1) * 1_000_000)
-        {
+        let start = judged.lowerBound.start
+        let end = judged.upperBound.next.start
+        if world.elections.time.wasSlowed(from: start.microseconds, to: end.microseconds) {
             return Sentence(
                 .neutral, "These figures were taken in slow motion. They show its delay, and not the cluster's speed.",
                 "These figures were taken in slow motion.", "Figures of slow motion")
@@ -134,15 +135,15 @@ struct LatencyScreen: Screen {
     /// Whether a slowdown is a problem. A change between two harmless levels is only a fact.
     func isHarmful(_ diagnosis: LatencyDiagnosis) -> Bool {
         let isSlow = state.cursor == nil ? cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed) : nil
-        return diagnosis.isSlower && isSlow ?? (diagnosis.meanNow ?? 0 > Thresholds().callMicroseconds)
+        return diagnosis.isSlower && isSlow ?? (diagnosis.meanNow ?? .zero > Thresholds().call)
     }
 
     /// One program may hang while the calls of the others are answered.
     private func openCall(_ diagnosis: LatencyDiagnosis) -> Sentence.Line? {
-        guard state.cursor == nil, let wait = latency.longestWait(of: diagnosis.scope, at: now.second) else {
+        guard state.cursor == nil, let wait = latency.longestWait(of: diagnosis.scope, at: Second(now)) else {
             return nil
         }
-        return Sentence.Line(tone: .warning, texts: [LatencyText.text(of: wait, at: now.second)])
+        return Sentence.Line(tone: .warning, texts: [LatencyText.text(of: wait, at: Second(now))])
     }
 
     /// A fault between a program and the nodes is outside the time that they measure.
@@ -161,13 +162,13 @@ struct LatencyScreen: Screen {
     private var stall: Sentence {
         guard cluster.connection == .connected else { return clusterSentence }
         let time = state.cursor.map { "at \(Format.clock($0, zone: timeZone))" }
-        let text = "Nothing was timed \(time ?? "in the last \(LatencyDiagnosis.nowSeconds) s")."
+        let text = "Nothing was timed \(time ?? "in the last \(Format.period(LatencyDiagnosis.nowSpan))")."
         return Sentence(.neutral, text, "Nothing was timed.", next: slowDisk ?? lastSlowdown)
     }
 
     /// A disk can be too slow without a slowdown: calls may not wait for it, or it may always have been so.
     private var slowDisk: Sentence.Line? {
-        let limit = Thresholds.goodFsyncMicroseconds
+        let limit = Thresholds.goodFsync
         let disks = cluster.members.filter(\.isUp).compactMap { member in
             latency.sum(latency.keys(.walFsync, nodes: [member.id]), judgedSeconds)?.histogram.mean
                 .map { (name: member.name, mean: $0) }
@@ -175,7 +176,7 @@ struct LatencyScreen: Screen {
         guard let worst = disks.max(by: { $0.mean < $1.mean }), worst.mean > limit else { return nil }
         let fact = "A log write of \(worst.name) takes \(LatencyText.time(worst.mean))"
         return Sentence.Line(
-            tone: .neutral, texts: ["\(fact). etcd recommends at most \(limit / 1_000) ms.", "\(fact)."])
+            tone: .neutral, texts: ["\(fact). etcd recommends at most \(Format.period(limit)).", "\(fact)."])
     }
 
     private var lastSlowdown: Sentence.Line? {

@@ -4,7 +4,7 @@ import QuarterdeckScreenKit
 
 /// The person's choices on the Latency screen, and the figures that follow from them.
 struct LatencyState: Hashable, Sendable {
-    static let windows: [Int64] = [60, 300, 900, 3_600]
+    static let windows: [TimeSpan] = [.minutes(1), .minutes(5), .minutes(15), .minutes(60)]
 
     struct Choices: Hashable, Sendable {
         /// nil: the calls that matter most.
@@ -15,21 +15,21 @@ struct LatencyState: Hashable, Sendable {
         /// An index into `windows`.
         var window = 0
         /// The seconds to compare with.
-        var baseline: Range<Int64>?
+        var baseline: Range<Second>?
     }
 
     /// The figures are computed again when one of these changes, and not for each frame.
     struct Inputs: Hashable, Sendable {
         var choices: Choices
-        var judged: Range<Int64>
-        var second: Int64
+        var judged: Range<Second>
+        var second: Second
         var filter: String
         var layout: LatencyLayout
         var showsAllFigures: Bool
     }
 
     /// The history grows with each report of each member. The figures follow it at this interval.
-    static let refreshMilliseconds: Int64 = 500
+    static let refreshInterval = TimeSpan.milliseconds(500)
 
     var choices = Choices()
     /// The start of the column that is looked at. nil: now.
@@ -41,7 +41,7 @@ struct LatencyState: Hashable, Sendable {
 
     var inputs: Inputs?
     /// When the figures below were computed, and from which version of the history.
-    var computedAt = Moment(milliseconds: 0)
+    var computedAt = Moment.epoch
     var version = 0
     var diagnosis: LatencyDiagnosis?
     /// The diagnosis of the last slowdown on the chart, if that is over.

@@ -35,13 +35,13 @@ extension LatencyScreen {
 
     /// Calls a second. Once they have stopped, those before do not count.
     func rate(of keys: [LatencyKey]) -> Int? {
-        let quiet = state.cursor == nil ? latency.quietSeconds(keys, at: now.second) : nil
+        let quiet = state.cursor == nil ? latency.quietSeconds(keys, at: Second(now)) : nil
         return latency.rate(keys, quiet ?? judgedSeconds)
     }
 
     private var judgedText: String {
         state.cursor.map { "at \(Format.clock($0, zone: timeZone))" }
-            ?? "last \(LatencyDiagnosis.nowSeconds) s"
+            ?? "last \(Format.period(LatencyDiagnosis.nowSpan))"
     }
 
     func drawCallers(_ canvas: inout Canvas, _ rect: Rect) {

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
@@ -6,29 +7,32 @@ struct SecondsAxis: Hashable {
     /// The cells of the screen that it covers.
     let cells: Range<Int>
     /// The seconds of a column, and its cells.
-    let step: Int64
+    let step: TimeSpan
     let width: Int
     let count: Int
-    private let first: Int64
+    private let first: Second
 
     /// - Parameter newest: the last complete second.
-    init(cells: Range<Int>, windowSeconds: Int64, newest: Int64) {
+    init(cells: Range<Int>, window: TimeSpan, newest: Second) {
         let room = Int64(max(1, cells.count))
-        var step = (windowSeconds + room - 1) / room
-        let coarse = LatencySeries.coarseStep
-        if step * room > LatencySeries.fineSeconds { step = (step + coarse - 1) / coarse * coarse }
-        self.step = step
-        width = Int(max(1, room * step / windowSeconds))
+        /// The shortest multiple of the unit with which the window fits.
+        func shortestStep(in unit: TimeSpan) -> TimeSpan {
+            unit * Int64((window - .seconds(1)).count(of: unit * room) + 1)
+        }
+        let fine = shortestStep(in: .seconds(1))
+        step = fine * room > LatencySeries.fineSpan ? shortestStep(in: LatencySeries.coarseStep) : fine
+        width = max(1, (step * room).count(of: window))
         count = max(1, cells.count / width)
         self.cells = max(cells.lowerBound, cells.upperBound - count * width)..<cells.upperBound
-        first = newest - newest % step - Int64(count - 1) * step
+        first = newest.aligned(to: step).earlier(by: step * Int64(count - 1))
     }
 
-    var seconds: Range<Int64> { first..<first + Int64(count) * step }
+    var seconds: Range<Second> { first..<first.later(by: step * Int64(count)) }
 
-    func start(of column: Int) -> Moment { Moment(milliseconds: (first + Int64(column) * step) * 1_000) }
+    func second(of column: Int) -> Second { first.later(by: step * Int64(column)) }
+    func start(of column: Int) -> Moment { second(of: column).start }
     func cell(of column: Int) -> Int { cells.lowerBound + column * width }
-    func column(of second: Int64) -> Int? { seconds.contains(second) ? Int((second - first) / step) : nil }
+    func column(of second: Second) -> Int? { seconds.contains(second) ? second.since(first).count(of: step) : nil }
     func column(at cell: Int) -> Int? { cells.contains(cell) ? (cell - cells.lowerBound) / width : nil }
 
     /// The sum of each column. A slot that covers several seconds also fills the empty columns of these.
@@ -36,10 +40,10 @@ struct SecondsAxis: Hashable {
         var columns = [LatencySeries.Slot?](repeating: nil, count: count)
         for slot in slots {
             guard let last = column(of: slot.second) else { continue }
-            let span = (columns[last]?.span ?? 0) + slot.span
+            let span = slot.span.adding(columns[last]?.span ?? .zero)
             if columns[last]?.add(slot) == nil { columns[last] = slot }
             columns[last]?.span = max(span, step)
-            let start = column(of: slot.second - slot.span + 1) ?? 0
+            let start = column(of: slot.firstSecond) ?? 0
             for column in start..<last where columns[column] == nil { columns[column] = slot }
         }
         return columns

@@ -24,7 +24,7 @@ extension LatencyScreen {
     /// The workload's violations, then the calls of the chart or of the cursor's column, the worst first.
     var slowRows: [SlowRow] {
         let choices = state.choices
-        let seconds = state.cursor == nil ? axis.seconds.lowerBound..<Int64.max : judgedSeconds
+        let seconds = state.cursor == nil ? axis.seconds.lowerBound..<Second.distantFuture : judgedSeconds
         let calls = latency.slow.all.filter { call in
             seconds.contains(call.endSecond) && call.program == choices.program ?? call.program
                 && call.member == choices.node ?? call.member
@@ -44,15 +44,14 @@ extension LatencyScreen {
     /// Its failure, an election that it waited for, or else the longest step of its way.
     func reason(of call: SlowCall) -> String {
         if let failure = call.failure { return failure }
-        let (start, end) = (Moment(microseconds: call.at), Moment(microseconds: call.at + Int64(call.microseconds)))
-        for event in events.reversed().prefix(while: { $0.at >= start }) {
+        for event in events.reversed().prefix(while: { $0.at >= call.at }) {
             guard case .elected(let leader, _, _, _, let gap?, _) = event.kind else { continue }
             let lostAt = event.election.map { Moment(microseconds: $0.lostAt) }
-            if lostAt ?? event.at.advanced(byMilliseconds: -gap) <= end {
+            if lostAt ?? event.at.earlier(by: .milliseconds(gap)) <= call.end {
                 return "no leader until \(leader) was elected"
             }
         }
-        return steps(of: call)?.max { $0.length ?? 0 < $1.length ?? 0 }?.title ?? ""
+        return steps(of: call)?.max { $0.length ?? .zero < $1.length ?? .zero }?.title ?? ""
     }
 
     func drawSlow(_ canvas: inout Canvas, _ rect: Rect) {
@@ -61,9 +60,9 @@ extension LatencyScreen {
         let names: Int = list.columns >= 110 ? 20 : list.columns >= 76 ? 12 : 10
         let columns: [Column<SlowRow>] = [
             Column("TIME", 8, rank: 3, of: \.call) {
-                .text(Format.clock(Moment(microseconds: $0.at), zone: timeZone), .faint)
+                .text(Format.clock($0.at, zone: timeZone), .faint)
             },
-            Column("TOOK", 9, .right, rank: 0, of: \.call) { .spans([Self.time($0.microseconds)]) },
+            Column("TOOK", 9, .right, rank: 0, of: \.call) { .spans([Self.time($0.took)]) },
             Column("PROGRAM", names, rank: 2, of: \.call) {
                 .text($0.program.map { Format.fittedMiddle($0, names) }, .dim)
             },
@@ -100,7 +99,7 @@ extension LatencyScreen {
 
     private func drawWay(of call: SlowCall, _ canvas: inout Canvas, _ rect: Rect) {
         let name = Format.fittedMiddle(title(of: call), max(8, rect.columns - 17))
-        var rest = canvas.panel(rect, title: [Span(name, .text)], right: [Self.time(call.microseconds)])
+        var rest = canvas.panel(rect, title: [Span(name, .text)], right: [Self.time(call.took)])
         guard let steps = steps(of: call) else {
             let unsampled =
                 cluster.isPushed
@@ -111,9 +110,9 @@ extension LatencyScreen {
         let longest = steps.compactMap(\.length).max()
         let width = min(steps.map(\.title.cellWidth).max() ?? 0, rest.columns * 3 / 5 - 5)
         let cells = max(1, rest.columns - width - 11)
-        func cell(_ time: Int) -> Int { min(cells - 1, time * cells / max(1, call.microseconds)) }
+        func cellCount(_ time: TimeSpan) -> Int { time.chartValue * cells / max(1, call.took.chartValue) }
         // Where rows are few, the short steps go.
-        let order = steps.indices.sorted { (steps[$0].length ?? 0, $1) > (steps[$1].length ?? 0, $0) }
+        let order = steps.indices.sorted { (steps[$0].length ?? .zero, $1) > (steps[$1].length ?? .zero, $0) }
         for step in order.prefix(max(0, rest.rows)).sorted().map({ steps[$0] }) {
             let row = rest.takeTop(1)
             let isLongest = step.length == longest
@@ -122,8 +121,8 @@ extension LatencyScreen {
                 canvas.textRight("not waited for", endingAt: row.endColumn, row.row, .ink(.faint))
                 continue
             }
-            let start = cell(step.start)
-            let count = min(cells - start, length * cells / max(1, call.microseconds))
+            let start = min(cells - 1, cellCount(step.start))
+            let count = min(cells - start, cellCount(length))
             let bar = count > 0 ? String(repeating: "━", count: count) : "╸"
             canvas.text(bar, row.column + width + 1 + start, row.row, .ink(isLongest ? .series1 : .dim))
             let figure = Self.time(length)

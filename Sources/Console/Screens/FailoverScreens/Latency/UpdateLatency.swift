@@ -6,8 +6,9 @@ import QuarterdeckWidgets
 /// Keeps the diagnosis and all that is derived from it up to date.
 extension LatencyScreen {
     /// The seconds under the cursor, or else the last ones.
-    var judgedSeconds: Range<Int64> {
-        state.cursor.map { $0.second..<$0.second + axis.step } ?? now.second - LatencyDiagnosis.nowSeconds..<now.second
+    var judgedSeconds: Range<Second> {
+        guard let cursor = state.cursor.map(Second.init) else { return Second(now).preceding(LatencyDiagnosis.nowSpan) }
+        return cursor..<cursor.later(by: axis.step)
     }
 
     mutating func settle() {
@@ -15,9 +16,9 @@ extension LatencyScreen {
         {
             state.choices.node = nil
         }
-        if let cursor = state.cursor { state.cursor = axis.column(of: cursor.second).map(axis.start) }
+        if let cursor = state.cursor { state.cursor = axis.column(of: Second(cursor)).map(axis.start) }
         let inputs = LatencyState.Inputs(
-            choices: state.choices, judged: judgedSeconds, second: now.second, filter: state.slow.cursor.filter.text,
+            choices: state.choices, judged: judgedSeconds, second: Second(now), filter: state.slow.cursor.filter.text,
             layout: layout(bodyRect), showsAllFigures: showsAllFigures)
         if exchange(&state.inputs, with: inputs) != inputs || isRefreshDue { compute(inputs.layout) }
         // The slowest call is open until the person moves in the list.
@@ -32,9 +33,9 @@ extension LatencyScreen {
 
     /// Nothing waits for a clock that stands still.
     private var isRefreshDue: Bool {
-        let age = now - state.computedAt
+        let age = now.since(state.computedAt)
         return state.version != latency.version
-            && (age >= LatencyState.refreshMilliseconds || age <= 0 || replay?.isPlaying == false)
+            && (age >= LatencyState.refreshInterval || age <= .zero || replay?.isPlaying == false)
     }
 
     /// Computes only what the layout shows.
@@ -42,7 +43,8 @@ extension LatencyScreen {
         (state.computedAt, state.version) = (now, latency.version)
         let axis = axis
         let diagnosis = diagnose(axis)
-        let calls = latency.subjects(program: state.choices.program, members: cluster.members.map(\.id), at: now.second)
+        let calls = latency.subjects(
+            program: state.choices.program, members: cluster.members.map(\.id), at: Second(now))
         state.subjects = (calls.isEmpty ? [.calls(.put)] : calls) + LatencySource.allCases.map { .members($0) }
         state.rate = rate(of: diagnosis)
         if !layout.chart.isEmpty {
@@ -76,17 +78,17 @@ extension LatencyScreen {
         return diagnosis
     }
 
-    private func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Int64>?, baseline: Range<Int64>?)
+    private func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Second>?, baseline: Range<Second>?)
         -> LatencyDiagnosis
     {
         let (program, node) = (state.choices.program, state.choices.node)
         guard let subject else {
             return .foremost(
-                latency, program: program, node: node, cluster: cluster, at: now.second, cursor: cursor,
+                latency, program: program, node: node, cluster: cluster, at: Second(now), cursor: cursor,
                 baseline: baseline)
         }
         let scope = LatencyScope(subject, program: program, node: node)
-        return LatencyDiagnosis(latency, scope, cluster: cluster, at: now.second, cursor: cursor, baseline: baseline)
+        return LatencyDiagnosis(latency, scope, cluster: cluster, at: Second(now), cursor: cursor, baseline: baseline)
     }
 
     private func rate(of diagnosis: LatencyDiagnosis) -> Int? {

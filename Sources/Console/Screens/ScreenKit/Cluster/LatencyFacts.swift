@@ -5,18 +5,18 @@ import QuarterdeckWidgets
 extension ClusterReader {
     /// The series of a scope in `latency`.
     package func latencyKeys(_ scope: LatencyScope) -> [LatencyKey] {
-        latency.keys(scope, members: cluster.members.map(\.id), at: now.second)
+        latency.keys(scope, members: cluster.members.map(\.id), at: Second(now))
     }
 
     /// A member's own figure over the last seconds. nil: it has reported none.
     package func latencySum(_ figure: LatencySource, of member: MemberID, seconds: Int64) -> LatencyHistogram? {
-        latency.sum(latency.keys(figure, nodes: [member]), now.second - seconds..<now.second + 1)?.histogram
+        latency.sum(latency.keys(figure, nodes: [member]), Second(now).earlier(by: .seconds(seconds))..<Second(now).next)?.histogram
     }
 }
 
 extension Style {
     package static func latency(_ microseconds: Int) -> Style {
-        guard microseconds >= Thresholds.highLatencyMicroseconds else { return .ink(.text) }
+        guard microseconds >= Thresholds.highLatency.microseconds else { return .ink(.text) }
         return Style(foreground: .gradient(.latency, min(100, 40 + microseconds / 2_000)))
     }
 }
@@ -50,7 +50,7 @@ package struct LatencyBands {
     package func counts(_ histogram: LatencyHistogram) -> [Int] {
         var counts = edges.map { _ in 0 }
         for bucket in histogram.buckets where !counts.isEmpty {
-            counts[edges.firstIndex { $0 >= bucket.upper ?? .max } ?? edges.count - 1] += bucket.count
+            counts[edges.firstIndex { $0 >= bucket.upper?.microseconds ?? .max } ?? edges.count - 1] += bucket.count
         }
         return counts
     }

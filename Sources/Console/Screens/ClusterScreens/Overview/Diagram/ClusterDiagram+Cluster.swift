@@ -200,8 +200,8 @@ extension ClusterDiagram.Node {
         let fsync = member.fsyncMicroseconds.map { (member.isFsyncBound == true ? "≤" : "") + Format.milliseconds($0) }
         // The leader measures it to its peers. Where it reports nothing, it is the round trip of our own request.
         let trip = world.leaderSample.map { world.roundTrip(member.id, $0.node) } ?? member.latencyMicroseconds
-        let isSlowDisk = member.fsyncMicroseconds ?? 0 > Thresholds.goodFsyncMicroseconds
-        let isFar = trip ?? 0 >= Thresholds.highLatencyMicroseconds
+        let isSlowDisk = member.fsyncMicroseconds ?? 0 > Thresholds.goodFsync.microseconds
+        let isFar = trip ?? 0 >= Thresholds.highLatency.microseconds
         return [
             figure("fsync", fsync.map { $0 + " ms" }, isHigh: isSlowDisk),
             figure("applied", member.applied.map { Format.count($0) }),
@@ -233,7 +233,7 @@ extension ClusterDiagram.Link {
     }
 
     private static func measured(_ roundTripMicroseconds: Int?) -> Self {
-        guard let trip = roundTripMicroseconds, trip >= Thresholds.roundTripMicroseconds else { return .open }
+        guard let trip = roundTripMicroseconds, trip >= Thresholds.roundTrip.microseconds else { return .open }
         return .slow([Format.span(milliseconds: Int64(trip / 1_000)), "slow"])
     }
 
