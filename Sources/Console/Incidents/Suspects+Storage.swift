@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Alarms, slow disks, and the maintenance of the database.
 extension Evidence {
@@ -60,38 +61,42 @@ extension Evidence {
 
     private func slowDisk(of name: String, _ stalls: [Finding], during whole: TimeRange) -> Suspect? {
         guard let worst = stalls.max(by: { $0.figure < $1.figure }) else { return nil }
-        // A process that is slow by itself measures everything as slow.
-        func isSound(_ span: TimeRange, milliseconds: Int64) -> Bool {
-            !spells.contains {
-                $0.member == name && $0.span.overlaps(span.widened(before: 1_000))
-                    && 5 * $0.longestMilliseconds >= 2 * min(milliseconds, TimedRead.limitMilliseconds)
-            }
+        let rule = DiskRule()
+        func isSlow(_ length: TimeSpan, isRepeated: Bool, during span: TimeRange) -> Bool {
+            let own = spells.filter { $0.member == name && $0.span.overlaps(span.widened(before: 1_000)) }
+            let process = ProcessEvidence(stall: own.map { .milliseconds($0.longestMilliseconds) }.max())
+            // A ping cannot show a longer stall than its timeout.
+            let shown = min(length.truncated(to: .milliseconds(1)), .milliseconds(TimedRead.limitMilliseconds))
+            return rule.verdict(on: isRepeated ? .repeated(shown) : .stall(shown), process) != .notSlow
         }
-        let measured = samples(of: name, during: whole).compactMap { sample -> (span: TimeRange, isSound: Bool)? in
+        let measured = samples(of: name, during: whole).compactMap { sample -> (span: TimeRange, isSlow: Bool)? in
             let histogram = worst.kind == .slowCommit ? sample.metrics.backendCommit : sample.metrics.walFsync
-            let longest = Int64(histogram?.longest?.least ?? 0)
-            guard longest >= Finding.stallMicroseconds || histogram?.sustainedMilliseconds != nil else { return nil }
+            let longest = TimeSpan.microseconds(Int64(histogram?.longest?.least ?? 0))
+            let isRepeated = histogram?.sustainedMilliseconds != nil
+            guard longest >= DiskRule.stall || isRepeated else { return nil }
             // An fsync is counted at its end.
-            return (sample.span.widened(before: longest / 1_000), isSound(sample.span, milliseconds: longest / 1_000))
+            let span = sample.span.widened(before: longest.milliseconds)
+            return (span, isSlow(longest, isRepeated: isRepeated, during: sample.span))
         }
-        let sound = measured.filter(\.isSound).map(\.span)
-        guard !sound.isEmpty || measured.isEmpty && isSound(whole, milliseconds: worst.figure / 1_000) else {
-            return nil
-        }
-        let span = sound.reduce(sound.first ?? whole) { $0.joined(with: $1) }
+        let longest = TimeSpan.microseconds(worst.figure)
+        let slow = measured.filter(\.isSlow).map(\.span)
+        guard !slow.isEmpty || measured.isEmpty && isSlow(longest, isRepeated: worst.kind == .slowWrites, during: whole)
+        else { return nil }
+        let span = slow.reduce(slow.first ?? whole) { $0.joined(with: $1) }
         var suspect = Suspect(.slowDisk, name, during: span, "The disk of \(name) was slow: \(worst.text)")
         suspect.evidence = stalls + findings(.slowCommit, .lateHeartbeats, .transfer, of: name, during: span)
         suspect.advice = [
             "Find out what else used the disk of \(name) at that time: a backup, a volume snapshot, a neighbour.",
             "Give etcd a fast disk of its own.",
         ]
-        // One fsync of less than a second may be any hiccup of the machine.
         let count = samples(of: name, during: span).reduce(0) {
             $0 + ($1.metrics.walFsync?.count(atLeastMicroseconds: 256_000) ?? 0)
         }
-        let isLarge = count > 2 || worst.figure >= 1_000_000
-        suspect.isProven = isLarge
-        if isLarge, isTimed(name, during: span), !isStrained(name, during: span) {
+        let delay: DiskRule.Delay = count > 2 ? .repeated(longest) : .stall(longest)
+        let process = ProcessEvidence(isProbed: isTimed(name, during: span), isStrained: isStrained(name, during: span))
+        // The delay is large enough to be a cause, whichever part has caused it.
+        suspect.isProven = rule.verdict(on: delay, .responsive) == .disk
+        if rule.verdict(on: delay, process) == .disk {
             suspect.details = ["Its process was not starved: it answered requests that touch no disk at once."]
         } else {
             suspect.fact = String(worst.text.asSentence.dropLast())
