@@ -183,11 +183,12 @@ let console = [
     cModule("Console/Support/CResolver", links: ["resolv"]),
     module("Console/Support/KeyIndex", ["Base", "Algorithms"], settings: core + alwaysOptimized),
     module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "KeyIndex", "Ledger", "Algorithms"]),
-    module("Console/Monitoring", ["Base", "Client", "Ledger", "Model", "Algorithms"]),
+    module("Console/MemberLogs", ["Base", "Ledger", "Model", "Platform"]),
+    module("Console/Monitoring", ["Base", "Client", "Ledger", "MemberLogs", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
     module("Console/Shop", ["Client"]),
-    module("Console/Incidents", ["Base", "Model", "Monitoring"]),
+    module("Console/Incidents", ["Base", "MemberLogs", "Model", "Monitoring"]),
     module(
         "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
@@ -217,7 +218,10 @@ let console = [
         ]),
     module(
         "Console/Screens/ClusterScreens",
-        ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Values", "Widgets", "Algorithms"]),
+        [
+            "Base", "KeyScreens", "Ledger", "MemberLogs", "Model", "Monitoring", "ScreenKit", "Values", "Widgets",
+            "Algorithms",
+        ]),
     module(
         "Console/Screens/FailoverScreens",
         ["Base", "KeyScreens", "Ledger", "Model", "Monitoring", "ScreenKit", "Widgets"]),
@@ -246,7 +250,7 @@ let console = [
         [
             "Base", "CProcesses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "HTTP", "Ledger", "Model",
             "Monitoring", "Platform", "Processes", "Raft", "Replica", "Serve", "Server", "System", "TLS", "Wire", "YAML",
-            "BoltFile", "LMDBBackend", "Store", "DequeModule", "Logging",
+            "BoltFile", "LMDBBackend", "MemberLogs", "Store", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
@@ -272,7 +276,7 @@ let console = [
         [
             "Auth", "Base", "CProcesses", "Client", "Connections", "GRPC", "HTTP", "Incidents", "Kubernetes",
             "Ledger", "Model", "Monitoring", "Platform", "Playground", "Processes", "Replica", "Server", "Simulation",
-            "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "DequeModule",
+            "MemberLogs", "Store", "System", "Transfer", "Shop", "Values", "YAML", "Algorithms", "DequeModule",
         ]),
     module(
         "Console/Terminal",
@@ -299,7 +303,7 @@ let console = [
             "Base", "CProcesses", "Client", "CommandKit", "Connections", "HTTP", "Incidents", "KeyScreens", "Ledger",
             "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Rescue",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI",
-            "Widgets", "YAML", "ArgumentParser",
+            "MemberLogs", "Widgets", "YAML", "ArgumentParser",
         ]),
     module(
         "Console/App",
@@ -389,13 +393,13 @@ let suites = [
         "FuzzTests",
         [
             "App", "Auth", "Base", "CNcurses", "Client", "ClusterScreens", "Connections", "Crypto", "GRPC",
-            "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "Model", "Monitoring", "Playground", "Raft", "Replica",
+            "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "MemberLogs", "Model", "Monitoring", "Playground", "Raft", "Replica",
             "ScreenKit", "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets",
             "CommandKit", "ConsoleCommands", "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded",
             "NIOHTTP1", "NIOPosix",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
-    tests("IncidentsTests", ["Base", "Incidents", "Model", "Monitoring"]),
+    tests("IncidentsTests", ["Base", "Incidents", "MemberLogs", "Model", "Monitoring"]),
     tests(
         "IntegrationTests", in: "Integration",
         [
@@ -411,7 +415,7 @@ let suites = [
     tests(
         "PlaygroundTests",
         [
-            "Base", "ClusterScreens", "Connections", "Model", "Playground", "Server", "Session", "System", "Terminal",
+            "Base", "ClusterScreens", "Connections", "MemberLogs", "Model", "Playground", "Server", "Session", "System", "Terminal",
             "TestTime", "UI", "Logging",
         ]),
     tests("ProcfileTests", ["Base", "Procfile", "System"]),
@@ -443,8 +447,8 @@ let suites = [
     tests(
         "SessionTests",
         [
-            "Base", "Client", "Connections", "Frames", "Incidents", "Model", "Monitoring", "Playground", "Raft",
-            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestServers", "TestSession",
+            "Base", "Client", "Connections", "Frames", "Incidents", "MemberLogs", "Model", "Monitoring", "Playground", "Raft",
+            "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestLedger", "TestServers", "TestSession",
             "KeyScreens", "TestTime", "Transfer", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
@@ -459,7 +463,7 @@ let suites = [
     tests(
         "UITests",
         [
-            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "Model",
+            "Auth", "Base", "Client", "ClusterScreens", "FailoverScreens", "KeyScreens", "Ledger", "MemberLogs", "Model",
             "Monitoring", "ScreenKit", "TestLedger", "UI", "Values", "Widgets", "Wire", "YAML",
         ], exclude: ["Goldens"]),
 ]

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// Programs read these names in `report --json`.
 enum Cause: String {
@@ -7,6 +8,21 @@ enum Cause: String {
     case slowDisk = "slow-disk", memberSilent = "member-silent", linkCut = "link-cut", slowNetwork = "slow-network"
     case largeRanges = "large-ranges", largeValues = "large-values"
     case leaseStorm = "lease-storm", watchFlood = "watch-flood"
+}
+
+extension Cause {
+    /// The name of an election's cause. nil: its record shows only how the leader was lost, so a recorder's
+    /// measurements may show why. That includes a logged slow fsync, which a process that was held up logs too.
+    init?(of election: Election) {
+        switch election.cause {
+        case .logged(_, .fatal), .logged(_, .removed): self = .processEnded
+        // A port also closes in a shutdown with a hand-over.
+        case .died where election.record.isHandOver == false: self = .processEnded
+        case .stopped: self = .plannedRestart
+        case .transfer: self = .transfer
+        default: return nil
+        }
+    }
 }
 
 /// A cause on a member.

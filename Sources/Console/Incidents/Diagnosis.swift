@@ -65,7 +65,7 @@ struct Diagnosis {
             evidence.loads(.largeValues), evidence.slowDisks, evidence.defragmentations, evidence.slowNetworks,
             cuts.filter { $0.question == nil }, evidence.loads(.watchFlood, .leaseStorm, .largeRanges),
             evidence.compactions, evidence.slowProcesses(isBusy: true), evidence.slowCommits, evidence.silences,
-            cuts.filter { $0.question != nil }, evidence.transfers,
+            cuts.filter { $0.question != nil }, evidence.electionCauses,
         ]
         // A slow disk or link that the console has measured replaces the guesses.
         let measured = problem.flatMap { Self.slowComponent(in: $0, members: evidence.members) }
@@ -182,6 +182,11 @@ struct Diagnosis {
         guard ![.quota, .corruption, .compaction, .snapshots].contains(cause),
             election.touches(suspect.span.widened(before: 1_000, after: Self.aftermathMilliseconds))
         else { return false }
+        if let named = evidence.election(election).flatMap(Cause.init(of:)) {
+            // A full disk ends a process, and our own leader hands over when its disk is stuck.
+            let deeper: Cause? = named == .processEnded ? .diskFull : evidence.isOwnEngine ? .slowDisk : nil
+            return election.member == suspect.attribution.member && (cause == named || cause == deeper)
+        }
         if election.member == suspect.attribution.member || suspect.reach == .cluster { return true }
         // Without pre-vote, a follower that has missed its leader's heartbeats deposes the leader.
         guard [.linkCut, .memberSilent, .overload, .slowDisk].contains(cause), !evidence.isOwnEngine else {

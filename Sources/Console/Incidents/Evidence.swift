@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The findings and the raw measurements around an incident, by the members' names.
 struct Evidence {
@@ -37,12 +38,17 @@ struct Evidence {
     /// The times at which each member answered a poll.
     private(set) var answers: [String: [Moment]] = [:]
     private(set) var spells: [Spell] = []
+    /// As the console has them in a replay.
+    let history: ElectionHistory
     private var leaders: [(at: Moment, name: String)] = []
     /// The times in which the recorder timed its reads.
     private var timed = SpanSet()
 
     init(_ events: [RecordedEvent], findings: [Finding]) {
         self.findings = findings
+        var knowledge = ClusterKnowledge()
+        for recorded in events { knowledge.apply(.published(recorded.event), at: recorded.at) }
+        history = knowledge.elections
         var names: [MemberID: String] = [:]
         for recorded in events {
             guard case .cluster(let state) = recorded.event, !state.members.isEmpty else { continue }
@@ -89,6 +95,14 @@ struct Evidence {
 
     func samples(of member: String? = nil, during span: TimeRange) -> [Sample] {
         samples.filter { $0.member == member ?? $0.member && $0.span.overlaps(span) }
+    }
+
+    /// The election that a finding reports. nil: it fell into a gap of the recording.
+    func election(_ finding: Finding) -> Election? {
+        func distance(_ election: Election) -> TimeSpan { (election.electedAt ?? .epoch).since(finding.until).magnitude }
+        // A poll may report an election some seconds after the time that the logs have for it.
+        let near = history.elections.filter { $0.previous.map(history.name) == finding.member && distance($0) < .seconds(10) }
+        return near.min { distance($0) < distance($1) }
     }
 
     /// The leader just before this time.

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
@@ -136,14 +137,14 @@ struct FindingReader {
             Finding(kind, member.name, from: min(now, verdict.since ?? now), until: now, "\(member.name) \(text)")
         }
         guard member.hasStarted else { return nil }
-        if case .down(_, let reason) = member.health { return finding(.down, "did not run (\(reason))") }
-        if verdict.state == .cutOff {
+        if member.presence.state == .down { return finding(.down, "did not run (\(verdict.reason ?? ""))") }
+        if verdict.standing == .cutOff {
             return finding(.cutOff, "ran, and the others worked without it" + (verdict.report.map { " (\($0))" } ?? ""))
         }
         // Figures are also old after the recorder itself was paused.
-        guard member.isUnreachable || verdict.state == .paused else { return nil }
+        guard member.isUnreachable || verdict.standing == .paused else { return nil }
         var silence: Finding? =
-            switch verdict.state {
+            switch verdict.standing {
             case .down, .hung, .paused: finding(.silent, "answered neither the recorder nor its peers")
             case .unknown: finding(.unseen, "did not answer the recorder")
             case .unreachable: finding(.unreached, "did not answer the recorder, but was in contact with its peers")
@@ -151,7 +152,7 @@ struct FindingReader {
             }
         // A member counts as unreachable after two polls. Its silence began with its last answer.
         if let since = silence?.from, let last = member.sampledAt,
-            (0...ClusterVerdict.statusLifeMilliseconds).contains(since - last)
+            (.zero...ClusterVerdict.statusLife).contains(since.since(last))
         {
             silence?.from = last
         }
@@ -161,7 +162,9 @@ struct FindingReader {
     private mutating func compare(_ state: ClusterState, with before: ClusterState, at now: Moment) {
         for (member, old) in zip(state.members, before.members) where member.id == old.id {
             // It refused the recorder's connections, and its peers have shown since then that it ran all the time.
-            guard case .down(let since, _) = old.health, case .unreachable(since, _) = member.health else { continue }
+            guard old.presence.state == .down, member.isUnreachable, let since = old.presence.since,
+                member.presence.since == since
+            else { continue }
             retracted.formUnion(
                 open.filter { place in
                     let finding = list.all[place]
@@ -198,6 +201,8 @@ struct FindingReader {
 
     private mutating func read(_ event: RaftEvent) {
         let member = name(event.node)
+        var event = event
+        event.at = event.at.wholeMilliseconds
         switch event.kind {
         // The line of a log is a finding itself.
         case .transferStarted(let heir) where event.origin == nil:

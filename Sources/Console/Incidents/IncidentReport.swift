@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The page about one moment. The console's problem, the harm and the three lists come first, and then the causes.
 struct IncidentReport {
@@ -15,6 +16,7 @@ struct IncidentReport {
     private let zone: ZoneRules
     let incident: Incident?
     let diagnosis: Diagnosis?
+    let elections: [ReportDocument.ElectionRow]
     /// The console's worst problem during the incident.
     private let problem: ProblemEpisode?
     /// The time that the page is about.
@@ -50,8 +52,10 @@ struct IncidentReport {
         let changes = history.summaries.flatMap { $0.changes ?? [] }
         let facts = FactLists(events.facts, older: changes, during: span, core: incident?.onset)
         self.facts = facts
-        diagnosis = incident.map {
-            Diagnosis(of: $0, Evidence(events, findings: all), oddities: facts.oddities(beside: all), problem: problem)
+        let evidence = Evidence(events, findings: all)
+        diagnosis = incident.map { Diagnosis(of: $0, evidence, oddities: facts.oddities(beside: all), problem: problem) }
+        elections = findings.of(.election).compactMap(evidence.election).map {
+            ReportDocument.ElectionRow($0, evidence.history, zone: zone)
         }
         coverage = Coverage(events, during: span, header: history.header)
     }

@@ -8,21 +8,8 @@ package struct LogReport {
         var title: String
         var summary: String
         var sections: [ReportDocument.Section]
-        var elections: [Row]
+        var elections: [ReportDocument.ElectionRow]
         var logs: [Log]
-    }
-
-    struct Row: Encodable {
-        var at: String
-        /// nil: no log shows a new leader.
-        var term: UInt64?
-        var leader: String?
-        var previousLeader: String?
-        /// In microseconds. nil: the logs do not have that bound.
-        var noLeaderAtLeast: Int64?
-        var noLeaderAtMost: Int64?
-        var cause: String
-        var logged: String?
     }
 
     struct Log: Encodable {
@@ -53,7 +40,7 @@ package struct LogReport {
     /// One for each election.
     package var lines: [String] {
         all.map { election in
-            let time = Format.dayAndClock(Moment(microseconds: election.electedAt ?? election.lostAt), zone: zone)
+            let time = Format.dayAndClock(election.electedAt ?? election.lostAt, zone: zone)
             guard election.cause != .firstLeader else {
                 let before: String =
                     election.term == past.elections.first?.term
@@ -113,7 +100,7 @@ package struct LogReport {
 
     private var remarks: [String] {
         let shown = past.otherRemarks.suffix(Self.remarkLimit).map { remark in
-            let day = remark.at.map { Format.dayAndClock(Moment(microseconds: $0), zone: zone) + ": " } ?? ""
+            let day = remark.at.map { Format.dayAndClock($0, zone: zone) + ": " } ?? ""
             let writer: String = past.history.name(of: remark.writer)
             return day + (remark.kind == .restart ? "\(writer) restarted." : remark.sentence(by: writer, zone: nil))
         }
@@ -126,13 +113,9 @@ package struct LogReport {
     package var document: Document {
         let page = ReportDocument(report)
         let rows = all.map { election in
-            Row(
-                at: Format.iso(Moment(microseconds: election.electedAt ?? election.lostAt)),
-                term: election.leader.map { _ in election.term.rawValue }, leader: name(election.leader),
-                previousLeader: name(election.previous),
-                noLeaderAtLeast: election.cause == .firstLeader ? nil : election.record.noLeader?.atLeast,
-                noLeaderAtMost: election.record.noLeader?.atMost, cause: election.causeText,
-                logged: past.history.testimony(about: election, zone: zone))
+            var row = ReportDocument.ElectionRow(election, past.history, zone: zone)
+            row.logged = past.history.testimony(about: election, zone: zone)
+            return row
         }
         let read = logs.map { log in
             Log(

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// A report for programs: the document of `report --json`.
 package struct ReportDocument: Encodable {
@@ -14,6 +15,34 @@ package struct ReportDocument: Encodable {
         fileprivate init(_ attribution: Attribution) {
             cause = attribution.cause.rawValue
             member = attribution.member
+        }
+    }
+
+    /// The same in the report on a recording and in that on logs.
+    struct ElectionRow: Encodable {
+        var at: String
+        /// nil: there is no new leader.
+        var term: UInt64?
+        var leader: String?
+        var previousLeader: String?
+        /// In microseconds. nil: that bound is not known.
+        var noLeaderAtLeast: Int64?
+        var noLeaderAtMost: Int64?
+        var cause: String
+        /// A name of `ReportDocument.cause`.
+        var causeName: String
+        var logged: String?
+
+        init(_ election: Election, _ history: ElectionHistory, zone: ZoneRules) {
+            at = Format.iso(election.electedAt ?? election.lostAt)
+            term = election.leader.map { _ in election.term.rawValue }
+            leader = election.leader.map(history.name)
+            previousLeader = election.previous.map(history.name)
+            noLeaderAtLeast = election.cause == .firstLeader ? nil : election.record.noLeader?.atLeast.microseconds
+            noLeaderAtMost = election.record.noLeader?.atMost?.microseconds
+            cause = election.causeText
+            causeName = (Cause(of: election) ?? .unknown).rawValue
+            logged = election.record.quote.map { $0.sentence(by: history.name(of: $0.writer), zone: zone) }
         }
     }
 
@@ -53,6 +82,7 @@ package struct ReportDocument: Encodable {
     package var doubts: [Doubt] = []
     package var ruledOut: [Exclusion] = []
     package var gaps: [Gap] = []
+    var elections: [ElectionRow] = []
 
     package init(_ report: Report) {
         title = report.title
@@ -64,6 +94,7 @@ package struct ReportDocument: Encodable {
     package init(_ history: RecordedHistory, around moment: Moment, zone: ZoneRules) {
         let page = IncidentReport(history, around: moment, zone: zone)
         self.init(page.report)
+        elections = page.elections
         ruledOut = page.ruledOut.map { Exclusion(cause: $0.cause.rawValue, members: $0.members) }
         gaps = page.gaps.map {
             Gap(from: Format.iso($0.from), until: Format.iso($0.until), reason: $0.text, member: $0.member)

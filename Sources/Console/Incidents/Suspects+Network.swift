@@ -119,13 +119,18 @@ extension Evidence {
         }
     }
 
-    var transfers: [Suspect] {
-        findings.of(.election).compactMap { election in
-            let span = election.span.widened(before: 3_000, after: 1_000)
-            guard let handOver = findings.of(.transfer).first(where: { $0.touches(span) }) else { return nil }
-            var suspect = Suspect(.transfer, election.member, during: span, "The leadership was handed over on purpose")
-            suspect.evidence = [handOver]
-            suspect.advice = ["Nothing, if it was planned."]
+    /// The causes that the elections' own records name.
+    var electionCauses: [Suspect] {
+        findings.of(.election).compactMap { finding in
+            let span = finding.span.widened(before: 3_000, after: 1_000)
+            let election = election(finding)
+            let handOver = findings.of(.transfer).first { $0.touches(span) && election?.record.isHandOver != false }
+            let named = election.flatMap(Cause.init(of:))
+            guard let cause = named ?? handOver.map({ _ in .transfer }) else { return nil }
+            let fact = cause == .transfer ? "The leadership was handed over on purpose" : election?.causeText
+            var suspect = Suspect(cause, finding.member, during: span, fact ?? "")
+            suspect.evidence = [handOver].compactMap(\.self)
+            suspect.advice = [cause == .processEnded ? "Read the last lines of its log." : "Nothing, if it was planned."]
             suspect.reach = .untilElection
             return suspect
         }

@@ -40,7 +40,12 @@ extension Evidence {
     /// The findings that show a clean stop. nil: none do.
     private func cleanStop(_ absence: Absence) -> [Finding]? {
         let signs = findings(.stopSignal, .transfer, of: absence.member, during: absence.lastMoments)
-        if !signs.of(.stopSignal).isEmpty { return signs }
+        let lost = findings(.election, of: absence.member, during: absence.lastMoments)
+        switch lost.compactMap(election).compactMap(Cause.init(of:)).last {
+        case .plannedRestart: return signs
+        case .processEnded: return nil
+        default: if !signs.of(.stopSignal).isEmpty { return signs }
+        }
         // A log that is read would have the signal.
         guard !absence.isUnseen, !logs.contains(where: { $0.source == absence.member }) else { return nil }
         let end = (absence.span.lowerBound...absence.span.lowerBound).widened(before: 3_000, after: 2_000)
@@ -50,8 +55,10 @@ extension Evidence {
         return !isOwnEngine && elections.contains(where: isWithoutDelay) ? elections : nil
     }
 
-    /// Whether the reads through the other members show that no election timeout passed before this election.
+    /// Whether no election timeout passed before this election. The recorder's reads count only if its record does
+    /// not show that, as in a recording of an earlier version.
     func isWithoutDelay(_ election: Finding) -> Bool {
+        if let isHandOver = self.election(election)?.record.isHandOver { return isHandOver }
         let before = election.span.widened(before: 2_500)
         return members.allSatisfy { member in
             let waited = (reads[member.name] ?? []).contains { $0.span.overlaps(before) && $0.milliseconds >= 350 }

@@ -20,6 +20,8 @@ public enum Bounds {
     /// -1: not known.
     public static let revision = Revision(-1)...Revision(Int64(index.upperBound))
 
+    package static func size(_ value: Int64) -> Int64 { value.clamped(to: 0...Int64(bytes.upperBound)) }
+
     /// NaN and negative values count as 0.
     public static func count(_ value: Double) -> Int { value > 0 ? Int(min(value, Double(count.upperBound))) : 0 }
 }
@@ -29,7 +31,7 @@ extension Comparable {
 }
 
 extension Moment {
-    public var bounded: Moment { Moment(milliseconds: milliseconds.clamped(to: Bounds.microseconds.lowerBound / 1_000...Bounds.microseconds.upperBound / 1_000)) }
+    public var bounded: Moment { Moment(microseconds: microseconds.clamped(to: Bounds.microseconds)) }
 }
 
 extension LatencyHistogram {
@@ -147,13 +149,7 @@ extension MemberState {
         result.clock = clock?.bounded
         result.fatalLine = fatalLine?.bounded
         result.peers = peers?.map(\.bounded)
-        switch health {
-        case .starting, .up: break
-        case .paused(let since): result.health = .paused(since: since.bounded)
-        case .isolated(let since): result.health = .isolated(since: since.bounded)
-        case .down(let since, let reason): result.health = .down(since: since.bounded, reason: reason)
-        case .unreachable(let since, let reason): result.health = .unreachable(since: since.bounded, reason: reason)
-        }
+        result.presence = presence.bounded
         return result
     }
 }

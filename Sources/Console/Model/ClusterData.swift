@@ -49,26 +49,13 @@ public struct MemberState: Hashable, Codable, Sendable {
         }
     }
 
-    public enum Health: Hashable, Codable, Sendable {
-        /// Started, or polled for the first time, without an answer yet.
-        case starting
-        case up
-        case paused(since: Moment)
-        /// Runs, but its peer links are cut.
-        case isolated(since: Moment)
-        /// Not running: its owner reports this, or no process listens at its address.
-        case down(since: Moment, reason: String)
-        /// Its address does not answer, so its state is not known here. Other members may still reach it.
-        case unreachable(since: Moment, reason: String)
-    }
-
     /// Member ID, which etcd prints in hexadecimal.
     public var id: MemberID
     public var name: String
     /// Client address as shown: `127.0.0.1:2379`.
     public var endpoint: String
     public var role: Role
-    public var health: Health
+    package var presence: Presence
     public var term: Term?
     public var commit: UInt64?
     public var applied: UInt64?
@@ -117,22 +104,32 @@ public struct MemberState: Hashable, Codable, Sendable {
     /// When a poll last timed out behind this console's own traffic. nil: the member has responded since.
     package var queuedAt: Moment?
 
-    public init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, health: Health = .starting) {
+    private enum CodingKeys: String, CodingKey {
+        case id, name, endpoint, role, presence = "health", term, commit, applied, lastIndex, dbSizeBytes
+        case dbSizeInUseBytes, version, release, latencyMicroseconds, fsyncMicroseconds, startedAt, sampledAt, lag
+        case isFsyncBound, hearsLeader, refusal, peerURLs, clientURLs, quotaBytes, isQuotaOnUsedBytes, errors, clock
+        case peers, fatalLine, stopSignalAt, liveAt, queuedAt
+    }
+
+    package init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, presence: Presence = .starting) {
         self.id = id
         self.name = name
         self.endpoint = endpoint
         self.role = role
-        self.health = health
+        self.presence = presence
     }
 
-    public var isUp: Bool {
-        switch health {
-        case .up, .isolated, .paused: true
-        case .starting, .down, .unreachable: false
-        }
+    package var latency: TimeSpan? {
+        get { latencyMicroseconds.map { .microseconds(Int64($0)) } }
+        set { latencyMicroseconds = newValue.map { Int($0.microseconds) } }
     }
 
-    public var isUnreachable: Bool { if case .unreachable = health { true } else { false } }
+    /// Its last probe has succeeded, or this console runs it. Its figures are current then.
+    public var isUp: Bool { presence.state == .answers || presence.state == .cutOff || presence.state == .paused }
+    public var isUnreachable: Bool { presence.state == .unknown }
+    /// By this console.
+    package var isPaused: Bool { presence.state == .paused }
+    package var isIsolated: Bool { presence.state == .cutOff }
     /// A member that was added and never ran has not published any client URLs.
     public var hasStarted: Bool { clientURLs != [] }
 }
@@ -149,6 +146,11 @@ public struct PeerContact: Hashable, Codable, Sendable {
     public var comparedWith: Moment?
     public var at: Moment
 
+    package var quietTime: TimeSpan? {
+        get { quietMilliseconds.map(TimeSpan.milliseconds) }
+        set { quietMilliseconds = newValue?.milliseconds }
+    }
+
     public init(id: MemberID, isConnected: Bool?, quietMilliseconds: Int64?, comparedWith: Moment? = nil, at: Moment) {
         self.id = id
         self.isConnected = isConnected
@@ -163,6 +165,9 @@ public struct ClockOffset: Hashable, Codable, Sendable {
     public var milliseconds: Int64
     /// It may be as much more or less.
     public var toleranceMilliseconds: Int64
+
+    package var ahead: TimeSpan { .milliseconds(milliseconds) }
+    package var tolerance: TimeSpan { .milliseconds(toleranceMilliseconds) }
 
     public init(milliseconds: Int64, toleranceMilliseconds: Int64) {
         self.milliseconds = milliseconds
@@ -288,6 +293,7 @@ public struct ClusterEvent: Hashable, Codable, Sendable {
         case note(String, isBad: Bool)
     }
 
+    /// 0: the event is final, and no recording has it.
     public var id: UInt64
     public var at: Moment
     public var kind: Kind

@@ -134,6 +134,8 @@ public indirect enum DataEvent: Sendable {
     case workload(WorkloadSample)
     /// Consensus events of the nodes, in order for each node. Events of different nodes may arrive slightly out of order.
     case raft([RaftEvent])
+    /// The other lines of the members' logs that may explain an election, on the console's clock.
+    case remarks([Remark])
     /// Consensus state of the nodes, after each change and at least once a second. A node's newest state replaces the one before.
     case samples([NodeSample])
     /// The nodes' logs, timers and messages, in order for each node.

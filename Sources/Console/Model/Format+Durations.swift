@@ -60,4 +60,5 @@ extension Format {
     package static func period(_ length: TimeSpan) -> String { period(milliseconds: length.milliseconds) }
     package static func age(_ length: TimeSpan) -> String { age(milliseconds: length.milliseconds) }
     package static func exact(_ length: TimeSpan) -> String { exact(length.microseconds) }
+    package static func relative(_ length: TimeSpan) -> String { relative(length.microseconds) }
 }

@@ -36,6 +36,9 @@ public struct Moment: Hashable, Comparable, Sendable {
     package func later(by span: TimeSpan) -> Moment { adding(microseconds: span.microseconds) }
     package func earlier(by span: TimeSpan) -> Moment { adding(microseconds: -span.microseconds) }
 
+    /// For a bound that excludes or includes this moment.
+    package var justBefore: Moment { adding(microseconds: -1) }
+
     private func adding(microseconds count: Int64) -> Moment {
         let (sum, overflow) = microseconds.addingReportingOverflow(count)
         return Moment(microseconds: overflow ? (count < 0 ? .min : .max) : sum)
@@ -43,7 +46,9 @@ public struct Moment: Hashable, Comparable, Sendable {
 
     /// In milliseconds. New code uses `since`.
     public static func - (a: Moment, b: Moment) -> Int64 { a.milliseconds - b.milliseconds }
-    public func advanced(byMilliseconds n: Int64) -> Moment { adding(microseconds: Moment(milliseconds: n).microseconds) }
+    public func advanced(byMilliseconds n: Int64) -> Moment {
+        adding(microseconds: Moment(milliseconds: n).microseconds)
+    }
 }
 
 extension Moment: Codable {
@@ -70,6 +75,22 @@ extension TimeSpan {
         let (difference, overflow) = a.nanoseconds.subtractingReportingOverflow(b.nanoseconds)
         return TimeSpan(nanoseconds: overflow ? (a < b ? .min : .max) : difference)
     }
+
+    /// This span times the ratio of two others.
+    package func scaled(by part: TimeSpan, over whole: TimeSpan) -> TimeSpan {
+        TimeSpan(clampingNanoseconds: Double(nanoseconds) * Double(part.nanoseconds) / Double(whole.nanoseconds))
+    }
+
+    /// How often `unit` fits into this span.
+    package func count(of unit: TimeSpan) -> Int { Int(nanoseconds / unit.nanoseconds) }
+
+    /// Rounds toward zero.
+    package func truncated(to step: TimeSpan) -> TimeSpan {
+        TimeSpan(nanoseconds: nanoseconds - nanoseconds % step.nanoseconds)
+    }
+
+    /// A sum that saturates, where `+` wraps.
+    package func adding(_ other: TimeSpan) -> TimeSpan { self - other.negated }
 
     package var negated: TimeSpan { .zero - self }
     package var magnitude: TimeSpan { max(self, negated) }

@@ -5,6 +5,8 @@ package struct NodeStatus: Hashable, Codable, Sendable {
     /// Wall clock, milliseconds since 1970. 0: the node does not run.
     package var startedAtMilliseconds: Int64
 
+    package var startedAt: Moment? { startedAtMilliseconds > 0 ? Moment(milliseconds: startedAtMilliseconds) : nil }
+
     package init(id: MemberID, process: NodeProcessState, startedAtMilliseconds: Int64) {
         self.id = id
         self.process = process
@@ -16,18 +18,17 @@ package struct NodeStatus: Hashable, Codable, Sendable {
 package struct NodeEvent: Sendable {
     /// Member ID.
     package var node: MemberID
-    /// Wall clock, milliseconds since 1970, at the node.
-    package var atMilliseconds: Int64
+    package var at: Moment
     package var process: NodeProcessState
 
-    package init(node: MemberID, atMilliseconds: Int64, process: NodeProcessState) {
+    package init(node: MemberID, at: Moment, process: NodeProcessState) {
         self.node = node
-        self.atMilliseconds = atMilliseconds
+        self.at = at
         self.process = process
     }
 }
 
-/// The process of a node that this program itself started.
+/// The report of a node's owner about its process. A playground sends it to its guests, so the names of its cases stay.
 package enum NodeProcessState: Hashable, Codable, Sendable {
     case starting
     case running

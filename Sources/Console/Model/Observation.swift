@@ -17,13 +17,11 @@ public struct RaftEvent: Hashable, Codable, Sendable {
     public var missed = 0
     /// nil: the node has reported it.
     package var origin: Origin?
-    /// A line about `node` that is not a step of Raft. `kind` is nil then, and recordings leave it out.
-    package var remark: LogRemark?
 
     /// The line of etcd's log that an event was read from.
-    package struct Origin: Hashable, Codable, Sendable {
-        /// By the log's own clock, in microseconds since 1970.
-        package var writtenAt: Int64
+    package struct Origin: Hashable, Sendable {
+        /// By the log's own clock.
+        package var writtenAt: Moment
         package var hasWholeSeconds = false
         package var lacksZone = false
         /// The member that logged it, if that is not `node`.
@@ -31,12 +29,7 @@ public struct RaftEvent: Hashable, Codable, Sendable {
         /// The leader that the line names as the previous one.
         package var formerLeader: MemberID?
 
-        package init(writtenAt: Int64) { self.writtenAt = writtenAt }
-    }
-
-    package init(node: MemberID, term: Term, kind: ObservedEvent.Kind?, origin: Origin) {
-        self.init(node: node, atMicroseconds: origin.writtenAt.clamped(to: Bounds.microseconds), term: term, kind: kind)
-        self.origin = origin
+        package init(writtenAt: Moment) { self.writtenAt = writtenAt }
     }
 
     public init(node: MemberID, atMicroseconds: Int64, term: Term, kind: ObservedEvent.Kind?, missed: Int = 0) {
@@ -47,7 +40,10 @@ public struct RaftEvent: Hashable, Codable, Sendable {
         self.missed = missed
     }
 
-    public var at: Moment { Moment(milliseconds: atMicroseconds / 1_000) }
+    public var at: Moment {
+        get { Moment(microseconds: atMicroseconds) }
+        set { atMicroseconds = newValue.microseconds }
+    }
 }
 
 /// The consensus state of a node at one time. Only our own nodes report it.
@@ -110,6 +106,10 @@ public struct NodeSample: Hashable, Codable, Sendable {
     package var ways: [ObservedWay]?
     /// From the confirmation of each read until its answer, since the sample before.
     package var reading: LatencyHistogram?
+
+    package var at: Moment { Moment(microseconds: atMicroseconds) }
+    package var timerLeft: TimeSpan? { timerLeftMicroseconds.map(TimeSpan.microseconds) }
+    package var timerLength: TimeSpan? { timerLengthMicroseconds.map(TimeSpan.microseconds) }
 
     /// The memory budget of a node's queues and buffers.
     public struct Memory: Hashable, Codable, Sendable {
@@ -198,6 +198,9 @@ public struct CanaryWrite: Hashable, Codable, Sendable {
     public var outcome: Outcome
     /// 0 unless acknowledged.
     public var revision: Revision
+
+    package var dueAt: Moment { Moment(microseconds: dueMicroseconds) }
+    package var endedAt: Moment { Moment(microseconds: dueMicroseconds + tookMicroseconds) }
 
     public init(dueMicroseconds: Int64, tookMicroseconds: Int64, outcome: Outcome, revision: Revision = 0) {
         self.dueMicroseconds = dueMicroseconds
@@ -299,8 +302,8 @@ public struct LogLine: Hashable, Codable, Sendable {
     public var request: LoggedRequest?
     /// Set if the line is etcd's trace of a slow request.
     package var trace: LoggedTrace?
-    /// The steps of an election that the line reports, by the log's own clock. Recordings have them as events.
-    package var consensus: [RaftEvent] = []
+    /// Recordings have the steps among them as events.
+    package var consensus: [LogEntry] = []
     /// Set in the console's note about the past of a log.
     package var coverage: LogCoverage?
 

@@ -122,7 +122,7 @@ extension RecordedEvent: Codable {
         case .cluster(let state): try line.encode(state, forKey: kind)
         case .events(let events): try line.encode(events, forKey: kind)
         case .workload(let sample): try line.encode(sample, forKey: kind)
-        case .raft(let events): try line.encode(events.filter { $0.remark == nil }, forKey: kind)
+        case .raft(let events): try line.encode(events, forKey: kind)
         case .samples(let samples): try line.encode(samples, forKey: kind)
         case .metrics(let samples): try line.encode(samples, forKey: kind)
         case .canary(let writes): try line.encode(writes.map(CompactWrite.init), forKey: kind)

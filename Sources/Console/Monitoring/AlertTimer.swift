@@ -110,7 +110,7 @@ package struct AlertTimer: Sendable {
     }
 
     private static func isDue(_ problem: Problem, at now: Moment, isOnce: Bool = false) -> Bool {
-        let once: TimeSpan = problem.kind == .noLeader ? .milliseconds(OneTimeCheck.flickerMilliseconds) : .zero
+        let once: TimeSpan = problem.kind == .noLeader ? OneTimeCheck.flicker : .zero
         let delay: TimeSpan = isOnce ? once : problem.alertDelay
         return problem.severity > .note && problem.kind.rule != nil && now.since(problem.since ?? now) >= delay
     }

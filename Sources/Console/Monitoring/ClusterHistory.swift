@@ -21,6 +21,8 @@ package struct ClusterHistory: Sendable {
         var terms: Int
         /// The old leader was restarted on purpose.
         var isPlanned: Bool = false
+        /// nil: not known.
+        var isHandOver: Bool?
 
         var at: Moment { during.upperBound }
     }
@@ -43,10 +45,8 @@ package struct ClusterHistory: Sendable {
     private(set) var reportedElections: [(at: Moment, member: MemberID, count: Int)] = []
     /// The last time at which the cluster was seen without a leader, or with a new one.
     private(set) var leaderlessAt: Moment?
-    /// The leader of the highest term, and its last sight.
-    private var leader: (id: MemberID, term: Term, at: Moment)?
-    /// Whether each term began with a hand-over, if that is known.
-    private var beginnings: [Term: (isHandOver: Bool, at: Moment)] = [:]
+    /// The term of the newest election. Its event comes again when its record changes.
+    private var electedTerm = Term.zero
     /// The last action of the user that may have caused an election.
     private var actedAt: Moment?
 
@@ -62,9 +62,7 @@ package struct ClusterHistory: Sendable {
             faults = active.map(\.fault)
         case .events(let events):
             if events.contains(where: \.isUserAction) { actedAt = now }
-            for record in events.compactMap(\.election) {
-                beginnings[record.term] = record.isHandOver.map { ($0, now) }
-            }
+            for record in events.compactMap(\.election) { take(record, at: now) }
         case .members(.deployment(_?)): actedAt = now
         default: break
         }
@@ -79,11 +77,11 @@ package struct ClusterHistory: Sendable {
 
     /// The changes of the leader that were neither hand-overs nor the effect of a planned restart.
     var unplannedElections: [LeaderChange] {
-        elections.filter { !$0.isPlanned && beginnings[$0.term]?.isHandOver != true }
+        elections.filter { !$0.isPlanned && $0.isHandOver != true }
     }
 
     /// The times of those in which the leader is known to have failed.
-    package var failovers: [Moment] { unplannedElections.filter { beginnings[$0.term] != nil }.map(\.at) }
+    package var failovers: [Moment] { unplannedElections.filter { $0.isHandOver != nil }.map(\.at) }
 
     /// Each planned restart accounts for the nearest election in which its member lost the leadership.
     package mutating func excuseElections(for log: RestartLog) {
@@ -117,18 +115,22 @@ package struct ClusterHistory: Sendable {
             faults = active
         }
         cluster = state
-        if let new = state.leader, let term = new.term {
-            if let old = leader, term > old.term {
-                leaderlessAt = now
-                let terms = Int(min(1_000, term.rawValue - old.term.rawValue))
-                let change = LeaderChange(during: min(old.at, now)...now, previous: old.id, term: term, terms: terms)
-                if !isUserAtWork(at: now) { elections.append(change) }
-            }
-            if term >= leader?.term ?? term { leader = (new.id, term, new.sampledAt ?? now) }
-        } else if leader != nil, state.members.contains(where: { $0.hearsLeader == false }) {
-            leaderlessAt = now
-        }
+        if state.leader == nil, state.members.contains(where: { $0.hearsLeader == false }) { leaderlessAt = now }
         forgetOld(at: now)
+    }
+
+    private mutating func take(_ record: ElectionRecord, at now: Moment) {
+        defer { electedTerm = max(electedTerm, record.term) }
+        if record.term > electedTerm, let previous = record.previous, let fromTerm = record.fromTerm {
+            leaderlessAt = now
+            let start = [record.lostAfter, record.electedAfter, record.lostAt].compactMap(\.self).reduce(now, min)
+            let terms = Int(min(1_000, record.term.rawValue - fromTerm.rawValue))
+            let change = LeaderChange(during: start...now, previous: previous, term: record.term, terms: terms)
+            if !isUserAtWork(at: now) { elections.append(change) }
+        }
+        if let place = elections.lastIndex(where: { $0.term == record.term }) {
+            elections[place].isHandOver = record.isHandOver
+        }
     }
 
     private mutating func take(_ sample: MetricsSample, at now: Moment) {
@@ -146,7 +148,6 @@ package struct ClusterHistory: Sendable {
         counts.removeAll { isOld($0.at, .minutes(1)) }
         elections.removeAll { isOld($0.at, Thresholds.leaderChanges.window) }
         reportedElections.removeAll { isOld($0.at, Thresholds.leaderChanges.window) }
-        beginnings = beginnings.filter { !isOld($1.at, Thresholds.leaderChanges.window + .minutes(1)) }
         leaderlessAt = leaderlessAt.map { min($0, now) }
         guard sizes.last.map({ isOld($0.at, Self.sizeSampling.interval) }) ?? true else { return }
         sizes.removeAll { isOld($0.at, Self.sizeSampling.kept) }

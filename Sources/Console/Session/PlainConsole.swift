@@ -45,53 +45,24 @@ package struct PlainConsole {
     package func run(hasStarted: Bool = false) -> ConsoleEnd {
         if !hasStarted { runner.start() }
         runner.perform(.refresh)
-        var said = Said()
+        var transcript = PlainTranscript()
+        func tell(_ event: DataEvent, at now: Moment) {
+            for line in transcript.lines(for: event, at: now) { Self.say(line.text, at: line.at, outlivesReader: outlivesReader) }
+        }
         while true {
             var descriptors = [mailbox.descriptor, signals.descriptor]
             _ = qd_wait(&descriptors, 2, -1)
             for signal in signals.take() where signal.asksToEnd { return .signal(signal) }
             for event in mailbox.take() {
                 switch event {
-                case .playback(let playback): for recorded in playback.events { tell(recorded.event, at: recorded.at, &said) }
+                case .playback(let playback): for recorded in playback.events { tell(recorded.event, at: recorded.at) }
                 // The end of a recording.
                 case .replay(let replay) where !replay.isPlaying && replay.loadedPercent == 100: return .quit
-                default: tell(event, at: Clock.now(), &said)
+                default: tell(event, at: Clock.now())
                 }
             }
         }
     }
-
-    private struct Said {
-        var summary = ""
-        var isConnected = true
-        var events = PrintedEvents()
-    }
-
-    private func tell(_ event: DataEvent, at now: Moment, _ said: inout Said) {
-        switch event {
-        case .cluster(let cluster):
-            let trouble: String? =
-                switch cluster.connection {
-                case .lost(_, let reason): ConnectionState.silence(reason)
-                case .refused(_, let reason): "the cluster does not accept the login: \(reason)"
-                case .connecting, .connected: nil
-                }
-            if let trouble, said.isConnected {
-                say(trouble, at: now)
-                if let advice = cluster.attachAdvice { say(advice, at: now) }
-            }
-            said.isConnected = trouble == nil
-            let line = PlainConsole.summary(cluster)
-            if line != said.summary { say(line, at: now) }
-            said.summary = line
-        case .events(let events):
-            for event in events { if let line = said.events.line(for: event) { say(line, at: event.at) } }
-        case .notice(let text, let isBad): say(isBad ? "error: \(text)" : text, at: now)
-        default: break
-        }
-    }
-
-    private func say(_ line: String, at moment: Moment) { Self.say(line, at: moment, outlivesReader: outlivesReader) }
 
     /// Prints a line with its time. Any thread may call it.
     package static func say(_ line: String, at moment: Moment, outlivesReader: Bool) {
@@ -106,11 +77,11 @@ package struct PlainConsole {
     }
 
     /// A summary of everything that should cause a new line when it changes. Revisions do not, since they change all the time.
-    package static func summary(_ cluster: ClusterState) -> String {
-        let verdict = cluster.verdict(at: Clock.now())
+    package static func summary(_ cluster: ClusterState, at now: Moment = Clock.now()) -> String {
+        let verdict = cluster.verdict(at: now)
         let members = zip(cluster.members, verdict.members).map { member, found in
             let state = switch found.state {
-            case .starting, .leader, .follower, .learner, .preCandidate, .candidate, .paused, .hung, .down: "\(found.state)"
+            case .starting, .leader, .follower, .learner, .preCandidate, .candidate, .paused, .stopping, .blocked, .hung, .down: "\(found.state)"
             case .cutOff: "cut off"
             case .noLeader: "without a leader"
             case .answers: "up"

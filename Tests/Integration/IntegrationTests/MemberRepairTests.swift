@@ -60,7 +60,7 @@ extension Integration.MemberRepairTests {
             try await bench.wait("all three") { bench.model.cluster.members.count(where: \.isUp) == 3 && bench.model.cluster.leader != nil }
             let dead = try #require(bench.model.cluster.members.firstIndex { $0.role != .leader })
             try await cluster.kill(dead)
-            try await bench.wait("its end") { if case .down = bench.model.cluster.members[dead].health { true } else { false } }
+            try await bench.wait("its end") { bench.model.cluster.members[dead].presence.state == .down }
             let heir = try await replace(bench, dead, binary: release.server(), more: ["--log-level", "error", "--unsafe-no-fsync"], in: cluster.scratch)
             let list = try await cluster.etcdctl("member", "list")
             #expect(list.components(separatedBy: ", started, ").count == 4 && !list.contains(", true"), "\(list)")
@@ -82,7 +82,7 @@ extension Integration.MemberRepairTests {
             }
             let dead = try #require(bench.model.cluster.members.firstIndex { $0.role != .leader })
             try await cluster.nodes[dead].kill()
-            try await bench.wait("its end") { if case .down = bench.model.cluster.members[dead].health { true } else { false } }
+            try await bench.wait("its end") { bench.model.cluster.members[dead].presence.state == .down }
             let heir = try await replace(bench, dead, binary: quarterdeck, more: ["serve"], in: cluster.scratch)
             try await bench.wait("three voters that work") {
                 bench.model.cluster.members.count { $0.isUp && $0.role != .learner } == 3 && bench.model.problems.allSatisfy { $0.kind == .badRelease }

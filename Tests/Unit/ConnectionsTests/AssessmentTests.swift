@@ -20,7 +20,7 @@ import Testing
         init(_ kind: ClusterState.Kind = .attached) {
             let members = ([1, 2, 3] as [MemberID]).map {
                 MemberState(
-                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower, health: .up)
+                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower, presence: .up)
             }
             cluster = ClusterState(name: "c", kind: kind, connection: .connected, members: members)
             cluster.members[0].term = 2
@@ -29,6 +29,17 @@ import Testing
 
         var rules: [Alert.Rule] { cluster.metricAlerts?.map(\.rule) ?? [] }
         var reason: String { cluster.metricAlerts?.first?.reason ?? "" }
+
+        /// n1 leads in this term. The observer reports each new term as an election.
+        mutating func lead(term: Term) {
+            guard let old = exchange(&cluster.members[0].term, with: term), old < term else { return }
+            let kind = ClusterEvent.Kind.elected(
+                leader: "n1", previous: "n1", fromTerm: old, term: term, unavailableMilliseconds: nil,
+                toleranceMilliseconds: nil)
+            var event = ClusterEvent(id: term.rawValue, at: now, kind: kind)
+            event.describe(ElectionRecord(previous: 1, fromTerm: old, leader: 1, term: term, lostAt: now))
+            history.receive(.events([event]), at: now)
+        }
 
         /// Each step has a page of n1's metrics, and the given probes in milliseconds.
         mutating func run(
@@ -236,7 +247,7 @@ import Testing
             script.run(1, every: 30)
             let death = ClusterEvent.Kind.memberDown(member: "n2", reason: "", byYou: byYou, wasLeader: true)
             script.history.receive(.events([ClusterEvent(id: round, at: script.now, kind: death)]), at: script.now)
-            script.cluster.members[0].term = Term(2 + round * terms)
+            script.lead(term: Term(2 + round * terms))
             script.run(1) { $0.leaderChanges = 2 }
             #expect(script.rules == (isProblem && round == 4 ? [.leaderChanges] : []))
         }
@@ -249,7 +260,7 @@ import Testing
         var log = RestartLog()
         for round in UInt64(1)...5 {
             script.run(1, every: 30)
-            script.cluster.members[0].term = Term(2 + round)
+            script.lead(term: Term(2 + round))
             script.run(1) { $0.leaderChanges = 1 }
             log.add(1, at: script.now)
             if isUpgrade { log.noteChange(of: 1, at: script.now) }

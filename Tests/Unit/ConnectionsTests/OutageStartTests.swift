@@ -10,34 +10,36 @@ import Testing
 @Suite struct OutageStartTests {
     /// Five nodes, which n1 leads in term 2.
     private struct Playground {
-        var tracker: ClusterTracker
+        var knowledge: ClusterKnowledge
         private var faults: [ActiveFault] = []
 
         init() {
             let ids: [MemberID] = [1, 2, 3, 4, 5]
             let members = ids.map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)2379") }
             let state = ClusterState(name: "p", kind: .playground, members: members)
-            tracker = ClusterTracker(state, now: Moment(milliseconds: 0))
+            knowledge = ClusterKnowledge(state, at: Moment(milliseconds: 0))
             for id in ids {
                 process(id, .running, at: 1)
-                tracker.streamOpened(id, at: Moment(milliseconds: 2))
+                knowledge.apply(.streamOpened(id), at: Moment(milliseconds: 2))
             }
             raft(1, .roleChanged(.leader), at: 300)
             for id in ids { raft(id, .leaderChanged(1), at: 301) }
         }
 
         mutating func process(_ node: MemberID, _ state: NodeProcessState, at milliseconds: Int64) {
-            tracker.receive(NodeEvent(node: node, atMilliseconds: milliseconds, process: state))
+            let now = Moment(milliseconds: milliseconds)
+            knowledge.apply(.process(NodeEvent(node: node, at: now, process: state)), at: now)
         }
 
         mutating func raft(_ node: MemberID, _ kind: ObservedEvent.Kind, term: Term = 2, at milliseconds: Int64) {
-            tracker.receive(RaftEvent(node: node, atMicroseconds: milliseconds * 1_000, term: term, kind: kind))
+            let event = RaftEvent(node: node, atMicroseconds: milliseconds * 1_000, term: term, kind: kind)
+            knowledge.apply(.raft([event]), at: event.at)
         }
 
         mutating func cut(_ node: MemberID, at milliseconds: Int64) {
             let now = Moment(milliseconds: milliseconds)
             faults.append(ActiveFault(id: faults.count, fault: .cut(from: 1, to: node), since: now))
-            tracker.receive(.faults(faults), at: now)
+            knowledge.apply(.faults(faults), at: now)
         }
 
         /// The node has received nothing for a second.
@@ -50,14 +52,14 @@ import Testing
             let sample = NodeSample(
                 node: node, atMicroseconds: milliseconds * 1_000, role: .follower, term: 2, leader: 1, commit: 9,
                 applied: 9, lastIndex: 9)
-            tracker.receive([sample], at: Moment(milliseconds: milliseconds))
+            knowledge.apply(.samples([sample]), at: Moment(milliseconds: milliseconds))
         }
 
-        /// Returns the outage that the tracker reports after n2 has taken over.
+        /// Returns the outage that is reported after n2 has taken over.
         mutating func elect(at milliseconds: Int64) -> Int64? {
             raft(2, .roleChanged(.leader), term: 3, at: milliseconds)
             raft(2, .firstCommit(LogIndex(10)), term: 3, at: milliseconds)
-            guard case .elected(_, _, _, _, let outage, _)? = tracker.takeEvents().last?.kind else { return nil }
+            guard case .elected(_, _, _, _, let outage, _)? = knowledge.takeEvents().last?.kind else { return nil }
             return outage
         }
     }
@@ -111,20 +113,26 @@ import Testing
 
     /// At first only one member responds, and it loses its leader for a moment.
     @Test func aPolledLeaderThatKeepsItsTermWasNotLost() {
-        var tracker = ClusterTracker(ClusterState(name: "e", kind: .attached), now: Moment(milliseconds: 0))
-        tracker.setMembers([1, 2, 3].map { ($0, "e\($0)", "h\($0):2379", false) })
+        var knowledge = ClusterKnowledge(ClusterState(name: "e", kind: .attached), at: Moment(milliseconds: 0))
+        let members = ([1, 2, 3] as [MemberID]).map {
+            ListedMember(id: $0, name: "e\($0)", endpoint: "h\($0):2379", isLearner: false)
+        }
+        knowledge.apply(.members(members, isChange: false), at: .epoch)
         func poll(_ member: MemberID, leader: MemberID, term: Term = 2, at milliseconds: Int64) {
-            let response = ClusterTracker.StatusResponse(
+            let response = StatusResponse(
                 member: member, leader: leader, term: term, raftIndex: 9 + term.rawValue, appliedIndex: 9, revision: 5,
-                version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false, latencyMicroseconds: 300)
-            tracker.receive(response, at: Moment(milliseconds: milliseconds))
+                version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false,
+                latency: .microseconds(300))
+            knowledge.apply(.status(response, sentAt: nil), at: Moment(milliseconds: milliseconds))
         }
         poll(2, leader: 1, at: 100)
         poll(2, leader: 0, at: 200)
         for member in [2, 3, 1] as [MemberID] { poll(member, leader: 1, at: 1_000) }
-        tracker.missed(1, reason: "refused", isRefusal: true, isFinal: true, at: Moment(milliseconds: 60_000))
+        knowledge.apply(
+            .noResponse(MissedProbe(1, reason: "refused", isRefusal: true, isFinal: true)),
+            at: Moment(milliseconds: 60_000))
         poll(2, leader: 2, term: 3, at: 61_000)
-        #expect(tracker.takeEvents().last?.election?.lostAt == 60_000_000)
+        #expect(knowledge.takeEvents().last?.election?.lostAt == Moment(microseconds: 60_000_000))
     }
 
     @Test func aLeaderIsLostWithTheLinkThatItsMajorityNeeded() {
@@ -139,7 +147,7 @@ import Testing
 
     @Test func aTimerInSlowMotionRanTenTimesAsLong() {
         var nodes = Playground()
-        nodes.tracker.receive(
+        nodes.knowledge.apply(
             .time(ClusterTime(mode: .slow, atMicroseconds: 1_000_000)), at: Moment(milliseconds: 1_000))
         nodes.timeOut(2, at: 30_000)
         #expect(nodes.elect(at: 31_000) == 1_100)

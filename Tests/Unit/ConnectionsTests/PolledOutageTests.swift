@@ -21,7 +21,7 @@ import Testing
         let roundTrip: Int64
         let lostAt: Int64
         let electedAt: Int64
-        var tracker = ClusterTracker(ClusterState(name: "e", kind: .attached), now: Moment(milliseconds: 0))
+        var knowledge = ClusterKnowledge(ClusterState(name: "e", kind: .attached), at: Moment(milliseconds: 0))
         var record: ElectionRecord?
         var wasLeaderlessEarly = false
 
@@ -30,39 +30,44 @@ import Testing
             (self.fault, self.hasWriter, roundTrip) = (fault, hasWriter, seed % 2 == 0 ? 2 : 150)
             lostAt = 10_000 + Int64.random(in: 0..<1_000, using: &dice)
             electedAt = lostAt + Int64.random(in: fault.isHandOver ? 2...20 : 1_100...2_500, using: &dice)
-            tracker.setMembers([1, 2, 3].map { ($0, "e\($0)", "h\($0):2379", false) })
+            let members = ([1, 2, 3] as [MemberID]).map {
+                ListedMember(id: $0, name: "e\($0)", endpoint: "h\($0):2379", isLearner: false)
+            }
+            knowledge.apply(.members(members, isChange: false), at: .epoch)
             for sentAt in stride(from: 0, to: electedAt + 2_500, by: 250) {
                 let now = Moment(milliseconds: sentAt + roundTrip)
-                if hasWriter || sentAt % 1_000 == 0 || tracker.unstableUntil > now {
+                if hasWriter || sentAt % 1_000 == 0 || knowledge.unsettledUntil > now {
                     for member in [2, 3, 1] as [MemberID] { poll(member, sentAt: sentAt, at: now) }
                 }
                 if sentAt % 1_000 == 500, !(lostAt..<electedAt).contains(sentAt + roundTrip / 2) {
-                    tracker.sawQuorum(since: Moment(milliseconds: sentAt), at: now)
+                    knowledge.apply(.quorum(sentAt: Moment(milliseconds: sentAt)), at: now)
                 }
-                record = tracker.takeEvents().compactMap(\.election).last ?? record
-                if now.milliseconds < lostAt, tracker.state.leader?.id != 1 { wasLeaderlessEarly = true }
+                record = knowledge.takeEvents().compactMap(\.election).last ?? record
+                if now.milliseconds < lostAt, knowledge.cluster.leader?.id != 1 { wasLeaderlessEarly = true }
             }
         }
 
         private mutating func poll(_ member: MemberID, sentAt: Int64, at now: Moment) {
             var time = sentAt + roundTrip / 2
             if member == 1, fault == .kill && time >= lostAt || fault == .slowStop && time >= lostAt - 7_000 {
-                return tracker.missed(1, reason: "connection refused", isRefusal: true, at: now)
+                return knowledge.apply(
+                    .noResponse(MissedProbe(1, reason: "connection refused", isRefusal: true)), at: now)
             }
             if member == 1, fault == .freeze, time >= lostAt {
                 guard time - 1_000 >= lostAt else { return }
                 let first = Moment(milliseconds: sentAt - 1_000)
-                return tracker.missed(1, reason: "no answer", isRefusal: false, sentAt: first, at: now)
+                return knowledge.apply(
+                    .noResponse(MissedProbe(1, reason: "no answer", isRefusal: false, sentAt: first)), at: now)
             }
             if member == 1, fault == .isolation { time = min(time, lostAt) }
             let isOver = time >= electedAt
             let writes = hasWriter ? (min(time, lostAt) + max(0, time - electedAt)) / 20 : 0
             let commit = UInt64(writes + (isOver ? 10 : 9))
-            let response = ClusterTracker.StatusResponse(
+            let response = StatusResponse(
                 member: member, leader: isOver ? 2 : 1, term: isOver ? 3 : 2, raftIndex: commit, appliedIndex: commit,
                 revision: Revision(writes), version: "3.6.1", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false,
-                latencyMicroseconds: Int(roundTrip) * 1_000)
-            tracker.receive(response, at: now)
+                latency: .milliseconds(roundTrip))
+            knowledge.apply(.status(response, sentAt: nil), at: now)
         }
     }
 
@@ -74,17 +79,17 @@ import Testing
             let facts: Comment = "seed \(seed), \(failover.lostAt) to \(failover.electedAt): \(record)"
             let outage = try #require(record.outage, facts)
             let most = try #require(outage.atMost, facts)
-            #expect((outage.atLeast...most).contains((failover.electedAt - failover.lostAt) * 1_000), facts)
+            #expect((outage.atLeast...most).contains(.milliseconds(failover.electedAt - failover.lostAt)), facts)
             #expect(!failover.wasLeaderlessEarly, facts)
             #expect(record.isHandOver != !fault.isHandOver, facts)
             if hasWriter || fault.isHandOver { #expect(record.isHandOver == fault.isHandOver, facts) }
-            if hasWriter { #expect(most - outage.atLeast <= 2 * (250 + failover.roundTrip) * 1_000, facts) }
+            if hasWriter { #expect(most - outage.atLeast <= .milliseconds(2 * (250 + failover.roundTrip)), facts) }
         }
     }
 
     @Test func boundsAreRoundedOutwards() {
         let bounds: [(Int64, Int64?)] = [(904_000, 1_391_000), (0, 500_000), (12_000_000, nil), (8_000, nil)]
-        let estimates = bounds.map { Estimate(atLeast: $0, atMost: $1) }
+        let estimates = bounds.map { Estimate(atLeast: .microseconds($0), atMost: $1.map(TimeSpan.microseconds)) }
         #expect(estimates.map { $0?.text } == ["900 to 1,400 ms", "at most 500 ms", "at least 12 s", nil])
         #expect(estimates.map { $0?.shortText } == ["0.9-1.4 s", "<500 ms", ">12 s", nil])
     }

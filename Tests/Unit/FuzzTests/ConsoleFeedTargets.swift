@@ -2,6 +2,7 @@ import Base
 import QuarterdeckWire
 @testable import Client
 @testable import QuarterdeckConnections
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckMonitoring
 @testable import QuarterdeckPlayground
@@ -28,8 +29,10 @@ private enum FeedImages {
         return message
     }
 
-    private static func tracker() -> ClusterTracker {
-        ClusterTracker(ClusterState(name: "fuzz", kind: .attached, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)") }), now: Moment(milliseconds: now / 1_000))
+    private static func knowledge() -> ClusterKnowledge {
+        let members = ([1, 2, 3] as [MemberID]).map { MemberState(id: $0, name: "n\($0)", endpoint: "h:\($0)") }
+        let cluster = ClusterState(name: "fuzz", kind: .attached, connection: .connected, members: members)
+        return ClusterKnowledge(cluster, at: Moment(milliseconds: now / 1_000))
     }
 
     // MARK: Observers and Status
@@ -60,37 +63,42 @@ private enum FeedImages {
     /// Pieces: 0 an observer's message, 1 an answer to Status.
     static func observe(_ raw: UnsafeRawBufferPointer) {
         var choices = Choices(raw)
-        var clock = ClockCorrection(), tracker = tracker(), screen = Screen(.attached)
+        var clock = ClockCorrection(), knowledge = knowledge(), screen = Screen(.attached)
         var received = now, steps = 0
-        for id in [1, 2, 3] as [MemberID] { tracker.streamOpened(id, at: Moment(milliseconds: now / 1_000)) }
+        for id in [1, 2, 3] as [MemberID] {
+            knowledge.apply(.streamOpened(id), at: Moment(milliseconds: now / 1_000))
+        }
         while !choices.isAtEnd, steps < 16 {
             let kind = choices.byte() & 1, message = choices.piece()
             received += 10_000
             steps += 1
+            let at = Moment(milliseconds: received / 1_000)
             if kind == 1 {
                 guard let status = try? PBStatusResponse(decoding: message) else { continue }
-                tracker.hasNoStream(MemberID(status.header.memberID))
-                tracker.receive(ClusterTracker.StatusResponse(
+                knowledge.apply(.streamEnded(MemberID(status.header.memberID), isUnsupported: true), at: at)
+                let response = StatusResponse(
                     member: MemberID(status.header.memberID), leader: MemberID(status.leader), term: Term(status.raftTerm),
                     raftIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex, revision: Revision(status.header.revision), version: status.version,
-                    databaseBytes: status.dbSize, databaseInUseBytes: status.dbSizeInUse, isLearner: status.isLearner, latencyMicroseconds: 400), at: Moment(milliseconds: received / 1_000))
+                    databaseBytes: status.dbSize, databaseInUseBytes: status.dbSizeInUse, isLearner: status.isLearner,
+                    latency: .microseconds(400))
+                knowledge.apply(.status(response, sentAt: nil), at: at)
             } else {
                 guard let response = try? PBObserveResponse(decoding: message) else { continue }
                 let update = MemberObservation(response, position: ObserverPosition(life: response.life, sequence: 0)), node = update.member.rawValue
                 var correction: Int64 = 0
                 if let time = update.state?.time ?? update.events.last?.time { correction = clock.correction(of: time, receivedMicroseconds: received) }
                 let events = update.events.map { RaftEvent($0, node: MemberID(node), correction: correction) }
-                for event in events { tracker.receive(event) }
+                knowledge.apply(.raft(events), at: at)
                 screen.tell(.raft(events))
                 guard let state = update.state else { continue }
                 var sample = NodeSample(state, node: MemberID(node), correction: correction)
                 sample.stages = NodeSample.sum(sample.stages, sample.stages)
-                tracker.receive([sample], at: Moment(milliseconds: received / 1_000))
+                knowledge.apply(.samples([sample]), at: at)
                 screen.tell(.samples([sample]))
             }
         }
-        screen.tell(.events(tracker.takeEvents()))
-        screen.tell(.cluster(tracker.state))
+        screen.tell(.events(knowledge.takeEvents()))
+        screen.tell(.cluster(knowledge.cluster))
         screen.look(raw.count)
     }
 
@@ -116,12 +124,12 @@ private enum FeedImages {
         guard let first = pages.first, let second = pages.last else { return }
         let before = MetricsReading(first), sample = MetricsReading(second).since(before, node: 1, at: Moment(milliseconds: now / 1_000), spanMilliseconds: 1_000)
         precondition(sample == sample.bounded, "\(sample)")
-        var tracker = tracker(), screen = Screen(.attached)
-        tracker.sawMetrics(of: 1, startedAt: MetricsReading(second).startMoment)
-        var history = ClusterHistory(tracker.state)
+        var knowledge = knowledge(), screen = Screen(.attached)
+        if let start = MetricsReading(second).startMoment { knowledge.apply(.start(1, start), at: sample.at) }
+        var history = ClusterHistory(knowledge.cluster)
         history.receive(.metrics([sample]), at: sample.at)
         _ = Assessment(history, Thresholds(), at: sample.at)
-        screen.tell(.cluster(tracker.state))
+        screen.tell(.cluster(knowledge.cluster))
         screen.tell(.metrics([sample, sample]))
         screen.look([4, 0][raw.count % 2])
     }

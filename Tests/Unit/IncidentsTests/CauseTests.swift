@@ -77,11 +77,11 @@ import Testing
     /// The fsync that was under way lasts as long as the pause.
     @Test func aProcessThatStoodStillIsNotASlowDisk() {
         let night = night { night in
-            night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.cluster.members[0].presence = .unreachable(since: night.now, reason: "no answer within 1 s")
             night.delay(1, for: 10, echo: 2_000)
             night.elect()
             night.pass(10)
-            (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
+            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.up, .follower)
             night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
         }
         #expect(night.cause(at: 720) == "member-silent n1")
@@ -91,11 +91,11 @@ import Testing
     /// etcd answers no status request while a commit waits.
     @Test func manyStallsOfTheDiskExplainASilence() {
         let night = night { night in
-            night.cluster.members[0].health = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.cluster.members[0].presence = .unreachable(since: night.now, reason: "no answer within 1 s")
             night.delay(1, for: 10)
             night.elect()
             night.pass(10)
-            (night.cluster.members[0].health, night.cluster.members[0].role) = (.up, .follower)
+            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.up, .follower)
             night.pass(5) { sample in
                 guard sample.node == 1 else { return }
                 sample.spanMilliseconds = 15_000
@@ -114,12 +114,12 @@ import Testing
     @Test func aFirewallThatRefusesOnlyTheRecorderEndsNoProcess() {
         let night = night { night in
             let since = night.now
-            night.cluster.members[1].health = .down(since: since, reason: "connection refused")
+            night.cluster.members[1].presence = .down(since: since, reason: "connection refused")
             night.add(.cluster(night.cluster))
-            night.cluster.members[1].health = .unreachable(since: since, reason: "connection refused")
+            night.cluster.members[1].presence = .unreachable(since: since, reason: "connection refused")
             night.cluster.members[0].peers = [PeerContact(id: 2, isConnected: true, quietMilliseconds: 0, at: since)]
             night.add(.cluster(night.cluster))
-            night.cluster.members[1].health = .up
+            night.cluster.members[1].presence = .up
         }
         #expect(!night.history.past(folder: nil).incidents.contains { $0.title.contains("did not run") })
         #expect(!night.history.rows.contains { $0.title.contains("down") })
@@ -127,7 +127,7 @@ import Testing
 
     @Test func aMemberThatIsDownForHoursIsOneIncident() {
         let night = night { night in
-            night.cluster.members[0].health = .down(since: night.now, reason: "connection refused")
+            night.cluster.members[0].presence = .down(since: night.now, reason: "connection refused")
             night.delay(2, 3, for: 1, read: 1_200)
             night.elect()
             for _ in 0..<8 {
@@ -135,7 +135,7 @@ import Testing
                 night.nextFile()
             }
             night.pass(5)
-            (night.cluster.members[0].health, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.up, .follower, night.now)
+            (night.cluster.members[0].presence, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.up, .follower, night.now)
         }
         let titles = night.history.past(folder: nil).incidents.map(\.title)
         #expect(titles.count == 1 && titles[0].hasPrefix("n1 has not answered for 2 h"), "\(titles)")
@@ -157,7 +157,7 @@ import Testing
     @Test func aRecorderWithoutAnswersBlamesNoMember() {
         let night = night { night in
             night.cluster.connection = .lost(since: night.now, reason: "no answer within 1 s")
-            for index in 0..<3 { night.cluster.members[index].health = .unreachable(since: night.now, reason: "no answer within 1 s") }
+            for index in 0..<3 { night.cluster.members[index].presence = .unreachable(since: night.now, reason: "no answer within 1 s") }
             night.pass(60)
         }
         let report = night.report(at: 720)

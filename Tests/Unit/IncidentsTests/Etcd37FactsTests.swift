@@ -2,6 +2,7 @@ import Base
 import Testing
 
 @testable import QuarterdeckIncidents
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 
 @Suite struct Etcd37FactsTests {

@@ -99,7 +99,7 @@ import Testing
     @Test func aNewMemberOrANewLoadLeavesNoRoomForGuesses() {
         #expect(night { $0.delay(1, 2, 3, for: 10) }.cause(at: 60).hasSuffix("?"))
         let added = night { night in
-            night.cluster.members.append(MemberState(id: 4, name: "n4", endpoint: "", role: .follower, health: .up))
+            night.cluster.members.append(MemberState(id: 4, name: "n4", endpoint: "", role: .follower, presence: .up))
             night.delay(1, 2, 3, for: 10)
         }
         #expect(added.cause(at: 60) == "unknown")
@@ -123,7 +123,7 @@ import Testing
 
     @Test func aRemovedMemberIsNotBlamedOnTheOOMKiller() {
         let recorded = night { night in
-            night.cluster.members[2].health = .down(since: night.now, reason: "connection refused")
+            night.cluster.members[2].presence = .down(since: night.now, reason: "connection refused")
             night.pass(5)
             night.cluster.members.removeLast()
         }
@@ -169,7 +169,7 @@ import Testing
         func restart(logging lines: String...) -> Night {
             night { night in
                 night.log("n2", "received signal; shutting down")
-                night.cluster.members[1].health = .down(since: night.now, reason: "connection refused")
+                night.cluster.members[1].presence = .down(since: night.now, reason: "connection refused")
                 night.pass(5)
                 for line in lines { night.log("n2", line, level: .warning) }
                 night.restart(1, after: 5)

@@ -24,7 +24,7 @@ struct Night {
         let members = (1...3).map { number in
             var member = MemberState(
                 id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379",
-                role: number == 1 ? .leader : .follower, health: .up)
+                role: number == 1 ? .leader : .follower, presence: .up)
             (member.term, member.hearsLeader, member.startedAt) = (
                 2, true, Night.start.advanced(byMilliseconds: -86_400_000)
             )
@@ -49,9 +49,11 @@ struct Night {
         events.append(RecordedEvent(at: now, event: event))
     }
 
-    mutating func add(_ kind: ClusterEvent.Kind) {
+    mutating func add(_ kind: ClusterEvent.Kind, _ record: ElectionRecord? = nil) {
         lastEvent += 1
-        add(.events([ClusterEvent(id: lastEvent, at: now, kind: kind)]))
+        var event = ClusterEvent(id: lastEvent, at: now, kind: kind)
+        event.election = record
+        add(.events([event]))
     }
 
     /// Less than the time between two readings of the metrics.
@@ -105,10 +107,10 @@ struct Night {
 
     /// The member's process ends now, and starts again after this time.
     mutating func restart(_ index: Int, after seconds: Int64) {
-        cluster.members[index].health = .down(since: now, reason: "connection refused")
+        cluster.members[index].presence = .down(since: now, reason: "connection refused")
         add(.cluster(cluster))
         pass(seconds)
-        cluster.members[index].health = .up
+        cluster.members[index].presence = .up
         cluster.members[index].startedAt = now
         add(.cluster(cluster))
         pass(5) { [id = cluster.members[index].id] in if $0.node == id { $0.activity?[.isRestarted] = 1 } }
@@ -125,7 +127,7 @@ struct Night {
     }
 
     /// n2 takes over from n1.
-    mutating func elect() {
+    mutating func elect(_ record: ElectionRecord? = nil) {
         for index in cluster.members.indices where cluster.members[index].isUp {
             (cluster.members[index].role, cluster.members[index].term) = (index == 1 ? .leader : .follower, 3)
         }
@@ -133,7 +135,7 @@ struct Night {
         add(
             .elected(
                 leader: "n2", previous: "n1", fromTerm: 2, term: 3, unavailableMilliseconds: 1_200,
-                toleranceMilliseconds: 250))
+                toleranceMilliseconds: 250), record)
     }
 
     /// Begins another file, after a time in which the recorder did not run.

@@ -61,7 +61,7 @@ import Testing
 
     @Test(arguments: [true, false]) func anElectionDoesNotHideTheDeadLeader(isInSummary: Bool) {
         let night = Night.with { night in
-            night.cluster.members[0].health = .down(since: night.now, reason: "connection refused")
+            night.cluster.members[0].presence = .down(since: night.now, reason: "connection refused")
             var leaderless = night.cluster
             leaderless.members[0].role = .unknown
             for index in 0..<3 { leaderless.members[index].hearsLeader = false }
@@ -82,7 +82,7 @@ import Testing
     @Test func aLeaderThatReturnsAtOnceStillNamesItsIncident() {
         let night = Night.with { night in
             var leaderless = night.cluster
-            leaderless.members[0].health = .down(since: night.now, reason: "connection refused")
+            leaderless.members[0].presence = .down(since: night.now, reason: "connection refused")
             leaderless.members[0].role = .unknown
             for index in 0..<3 { leaderless.members[index].hearsLeader = false }
             night.add(.cluster(leaderless))

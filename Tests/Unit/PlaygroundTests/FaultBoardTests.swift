@@ -40,7 +40,7 @@ private final class ScriptedHost: NodeHost {
         }
     }
     private func say(_ node: MemberID, _ process: NodeProcessState) {
-        state.withLock { $0.handler }?(NodeEvent(node: node, atMilliseconds: 0, process: process))
+        state.withLock { $0.handler }?(NodeEvent(node: node, at: .epoch, process: process))
     }
 
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { state.withLock { $0.handler = handler } }

@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import Synchronization
 import Testing
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckSession
@@ -16,7 +17,7 @@ import Testing
     @Test func etcdsLines() {
         let text = #"{"level":"info","ts":"2021-11-02T14:30:01.123+0200","logger":"raft","caller":"etcdserver/zap_raft.go:77","msg":"8e9e05c52164694d became leader at term 2"}"#
         var found = line(text)
-        #expect(exchange(&found.consensus, with: []).map(\.atMicroseconds) == [1_635_856_201_123_000])
+        #expect(exchange(&found.consensus, with: []).map(\.at.microseconds) == [1_635_856_201_123_000])
         #expect(found == LogLine(at: Moment(milliseconds: 1_635_856_201_123), node: 7, level: .info, part: "raft", text: "n1 became leader at term 2"))
         let warning = #"{"level":"warn","ts":"2021-11-02T12:30:01.000Z","caller":"rafthttp/stream.go:424","msg":"lost \"TCP\"","remote-peer-id":"123456789abcdef","n":3,"urls":["a","b"],"o":{"x":"}"}}"#
         #expect(line(warning) == LogLine(at: Moment(milliseconds: 1_635_856_201_000), node: 7, level: .warning, part: "rafthttp",
@@ -52,10 +53,11 @@ import Testing
     }
 
     @Test func timesOfAllKinds() {
-        #expect(NodeLogReader.moment("1970-01-01T00:00:00Z") == Moment(milliseconds: 0))
-        #expect(NodeLogReader.moment("2024-02-29T23:59:59.9999-05:30") == Moment(milliseconds: 1_709_270_999_999))
-        #expect(NodeLogReader.moment("1999-12-31T23:59:59.01Z") == Moment(milliseconds: 946_684_799_010))
-        for text in ["", "yesterday", "2021-13-01T00:00:00Z", "2021-11-02"] { #expect(NodeLogReader.moment(text) == nil) }
+        #expect(LogTime.moment("1970-01-01T00:00:00Z") == Moment(milliseconds: 0))
+        let leapDay = LogTime.moment("2024-02-29T23:59:59.9999-05:30")
+        #expect(leapDay?.wholeMilliseconds == Moment(milliseconds: 1_709_270_999_999))
+        #expect(LogTime.moment("1999-12-31T23:59:59.01Z") == Moment(milliseconds: 946_684_799_010))
+        for text in ["", "yesterday", "2021-13-01T00:00:00Z", "2021-11-02"] { #expect(LogTime.moment(text) == nil) }
     }
 
     @Test func aFloodIsCountedNotKept() async {

@@ -62,7 +62,7 @@ private final class FakeStage: ScenarioStage {
     func views() -> [NodeView] {
         state.withLock { state in
             nodes.map { node in
-                NodeView(id: node.id, process: state.down.contains(node.id) ? .down : state.paused.contains(node.id) ? .paused : .running, isAnswering: !state.down.contains(node.id) && !state.paused.contains(node.id),
+                NodeView(id: node.id, process: state.down.contains(node.id) ? .down : state.paused.contains(node.id) ? .paused : .answers, isAnswering: !state.down.contains(node.id) && !state.paused.contains(node.id),
                          leader: state.leader ?? 0, term: state.term, commit: 10, applied: 10, revision: 10)
             }
         }

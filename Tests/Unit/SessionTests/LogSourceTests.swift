@@ -3,6 +3,7 @@ import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization
 import Testing
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckSession

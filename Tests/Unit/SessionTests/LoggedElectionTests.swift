@@ -3,6 +3,7 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckMonitoring
 @testable import QuarterdeckSession
@@ -21,32 +22,37 @@ import Testing
         return try String(contentsOfFile: path, encoding: .utf8).split(separator: "\n").map(String.init)
     }
 
-    private static func events(_ lines: [String]) -> [RaftEvent] {
+    private static func entries(_ lines: [String]) -> [LogEntry] {
         var reader = SourceLineReader(name: "log")
         return lines.flatMap { reader.line($0, names: [:], now: now)?.consensus ?? [] }
     }
 
-    private static func logs(_ release: String, _ members: [Int] = [1, 2, 3]) throws -> [[RaftEvent]] {
-        try members.map { events(try lines(release, $0)) }
+    private static func logs(_ release: String, _ members: [Int] = [1, 2, 3]) throws -> [[LogEntry]] {
+        try members.map { entries(try lines(release, $0)) }
     }
 
     /// A console that starts two days later.
     /// - Parameter change: gets each event after the logs' clocks have been merged.
     private static func history(
-        _ release: String, _ logs: [[RaftEvent]], change: (inout RaftEvent) -> Void = { _ in }
+        _ release: String, _ logs: [[LogEntry]], change: (inout RaftEvent) -> Void = { _ in }
     ) -> ElectionHistory {
-        var tracker = ClusterTracker(ClusterState(name: "e", kind: .attached), now: now)
-        tracker.setMembers(ids[release, default: []].enumerated().map { ($1, "e\($0 + 1)", "", false) })
-        var history = ElectionHistory()
-        history.observe(tracker.state, at: now)
-        for log in logs {
-            tracker.receive(.consensus(log), at: now)
-            var events: [RaftEvent] = tracker.takeLoggedEvents()
-            for place in events.indices { change(&events[place]) }
-            history.heard(events, cluster: tracker.state)
+        var observer = ClusterKnowledge(ClusterState(name: "e", kind: .attached), at: now)
+        let members = ids[release, default: []].enumerated().map {
+            ListedMember(id: $1, name: "e\($0 + 1)", endpoint: "", isLearner: false)
         }
-        #expect(tracker.takeEvents().isEmpty, "an old election is not news")
-        return history
+        observer.apply(.members(members, isChange: false), at: now)
+        var console = ClusterKnowledge()
+        console.apply(.published(.cluster(observer.cluster)), at: now)
+        for log in logs {
+            observer.apply(.consensus(log), at: now)
+            let entries = observer.takeLogEntries()
+            var events: [RaftEvent] = entries.compactMap(\.event)
+            for place in events.indices { change(&events[place]) }
+            console.apply(.published(.raft(events)), at: now)
+            console.apply(.published(.remarks(entries.compactMap(\.remark))), at: now)
+        }
+        #expect(observer.takeEvents().isEmpty, "an old election is not news")
+        return console.elections
     }
 
     private static let killSteps = [
@@ -104,8 +110,8 @@ import Testing
         let wrapped: [String] = whole.flatMap { line in
             stride(from: 0, to: line.count, by: columns).map { String(line.dropFirst($0).prefix(columns)) }
         }
-        #expect(digest(wrapped).map(\.events) == digest(whole).map(\.events))
-        #expect(digest([String(whole[0].prefix(60))] + whole).map(\.events) == digest(whole).map(\.events))
+        #expect(digest(wrapped).map(\.entries) == digest(whole).map(\.entries))
+        #expect(digest([String(whole[0].prefix(60))] + whole).map(\.entries) == digest(whole).map(\.entries))
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>) func clocksAndOrderOfArrivalDoNotMatter(seed: UInt64) throws {
@@ -113,10 +119,10 @@ import Testing
         let logs = try Self.logs("3.5")
         let skewed = logs.shuffled(using: &dice).map { log in
             let offset = Int64.random(in: -3_000_000...3_000_000, using: &dice) * (seed % 3 == 0 ? 1_000 : 1)
-            return log.map { event in
-                var event = event
-                event.atMicroseconds += offset
-                return event
+            return log.map { entry in
+                var entry = entry
+                entry.at = entry.at.later(by: .microseconds(offset))
+                return entry
             }
         }
         let (found, expected) = (Self.history("3.5", skewed + [skewed[0]]), Self.history("3.5", logs))
@@ -124,13 +130,13 @@ import Testing
         #expect(found.changes.map(\.supporters) == expected.changes.map(\.supporters))
         let kill = try #require(found.changes.first { $0.term == 5 })
         #expect(found.summary(of: kill).map(\.text) == Self.killSteps)
-        #expect((1_235_000...1_275_000).contains(kill.noLeader ?? 0))
+        #expect((1_235_000...1_275_000).contains(kill.noLeader?.microseconds ?? 0))
     }
 
     @Test(arguments: [2, 3]) func oneLogHasTheElectionAndTheOthersAreNamed(member: Int) throws {
         // The log was rotated after the election before.
         let lines = try Self.lines("3.5", member).filter { $0.contains("T09:01:0") }
-        let history = Self.history("3.5", [Self.events(lines)])
+        let history = Self.history("3.5", [Self.entries(lines)])
         let kill = try #require(history.changes.first)
         #expect(kill.causeText == "connection to e1 lost")
         #expect(kill.supporters.map(history.name) == ["e2", "e3"])
@@ -144,7 +150,7 @@ import Testing
             "became candidate at term 5", "became leader at term 5",
         ]
         let lines = messages.enumerated().map { "raft2027/01/01 09:0\($0 / 3):00 INFO: 59e52a7662d04cd7 \($1)" }
-        let history = Self.history("3.4", [Self.events(lines)])
+        let history = Self.history("3.4", [Self.entries(lines)])
         #expect(history.changes.map(\.causeText) == ["handed over to e2", "e2 fell silent"])
     }
 
@@ -166,9 +172,9 @@ import Testing
             "raft2027/01/01 09:00:47 INFO: \(message)\r", "\(time) host etcd[7]: \(message)",
         ]
         for line in formats {
-            let events = Self.events([line])
-            #expect(events.map(\.response?.refusal) == [reason], "\(line)")
-            #expect(events.map(\.term) == [4], "\(line)")
+            let entries = Self.entries([line])
+            #expect(entries.map(\.event?.response?.refusal) == [reason], "\(line)")
+            #expect(entries.map(\.event?.term) == [4], "\(line)")
         }
     }
 
@@ -178,8 +184,12 @@ import Testing
         let lines = try Self.lines(release, 2)
         let noise = Array(repeating: #"{"level":"warn","msg":"apply request took too long"}"#, count: 5_000)
         try (lines + noise).joined(separator: "\n").write(toFile: path, atomically: false, encoding: .utf8)
-        let found = await LogArchive.digests(of: [LogSource(place: .file(path))]).flatMap(\.events)
-        #expect(found.map(\.line) == Self.events(lines).map(\.line))
-        #expect(found.contains { $0.isVictory })
+        let found = await LogArchive.digests(of: [LogSource(place: .file(path))]).flatMap(\.entries)
+        let expected = Self.entries(lines)
+        #expect(found.map(\.writer) == expected.map(\.writer))
+        #expect(found.map(\.origin.writtenAt) == expected.map(\.origin.writtenAt))
+        #expect(found.map(\.event?.term) == expected.map(\.event?.term))
+        #expect(found.map(\.event?.kind) == expected.map(\.event?.kind))
+        #expect(found.contains { $0.event?.isVictory == true })
     }
 }

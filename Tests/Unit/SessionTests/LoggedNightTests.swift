@@ -4,6 +4,7 @@ import QuarterdeckTestSupport
 import Testing
 
 @testable import QuarterdeckIncidents
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckMonitoring
 @testable import QuarterdeckSession
@@ -190,7 +191,7 @@ import Testing
         for election in past.elections where election.cause != .firstLeader {
             let outage = Self.truth[Int(election.term.rawValue) - 3].outage
             #expect(
-                election.record.isOrdered && election.record.noLeader?.atLeast ?? 0 <= outage * 1_000,
+                election.record.isOrdered && election.record.noLeader?.atLeast ?? .zero <= .milliseconds(outage),
                 "\(election.record)")
         }
     }
@@ -209,12 +210,18 @@ import Testing
         for name in ["cp1", "cp2", "cp3"] { try write(try lines(of: name), to: "\(name).log") }
         let digests = await LogArchive.digests(of: [LogSource(place: .file(folder))])
         let now = Moment(milliseconds: 1_799_000_000_000)
-        var tracker = ClusterTracker(ClusterState(name: "c", kind: .attached), now: now)
-        tracker.receive(.consensus(digests.flatMap(\.events)), at: now)
-        var history = ElectionHistory()
-        history.heard(tracker.takeLoggedEvents(), cluster: tracker.state)
-        history.heard(digests.map { LogLine($0.coverage) })
-        #expect(history.changes.map(\.causeText) == Self.truth.map(\.cause))
+        var observer = ClusterKnowledge(ClusterState(name: "c", kind: .attached), at: now)
+        observer.apply(.consensus(digests.flatMap(\.entries)), at: now)
+        let entries = observer.takeLogEntries()
+        var console = ClusterKnowledge()
+        console.apply(.published(.raft(entries.compactMap(\.event))), at: now)
+        console.apply(.published(.remarks(entries.compactMap(\.remark))), at: now)
+        for coverage in digests.map(\.coverage) {
+            var note = LogLine(at: now, node: 0, level: .info, part: "console", text: "", source: coverage.name)
+            note.coverage = coverage
+            console.apply(.published(.logs([note])), at: now)
+        }
+        #expect(console.elections.changes.map(\.causeText) == Self.truth.map(\.cause))
     }
 
     @Test func termsWithoutAnElectionAreNamed() async throws {

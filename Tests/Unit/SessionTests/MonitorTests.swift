@@ -82,7 +82,8 @@ private final class Watched {
         let watched = try Watched(try ClientConfiguration(etcds.endpoints[1]))
         try await watched.wait("the two others") { watched.cluster.members.count(where: \.isUnreachable) == 2 }
         #expect(watched.cluster.members.map(\.isUp) == [false, true, false])
-        guard case .unreachable(_, let reason) = watched.cluster.members[0].health else { return }
+        let presence = watched.cluster.members[0].presence
+        guard presence.state == .unknown, let reason = presence.reason else { return }
         #expect(reason == "its address belongs to another cluster")
         await watched.end()
     }
@@ -99,9 +100,10 @@ private final class Watched {
         let name = watched.cluster.members[leader].name
         try await watched.wait("that there is no leader") { watched.cluster.leadership == .none(reportedBy: [name]) }
         let survivor = watched.cluster.members[leader]
-        #expect(survivor.health == .up && survivor.applied != nil && survivor.dbSizeBytes != nil && survivor.version?.hasPrefix("3.") == true)
+        #expect(survivor.presence == .up && survivor.applied != nil && survivor.dbSizeBytes != nil && survivor.version?.hasPrefix("3.") == true)
         try await watched.wait("that the others are down") {
-            others.allSatisfy { if case .down(_, let reason) = watched.cluster.members[$0].health { reason.contains("refused") } else { false } }
+            others.map { watched.cluster.members[$0].presence }
+                .allSatisfy { $0.state == .down && $0.reason?.contains("refused") == true }
         }
         try etcds.restart(others[0])
         try await watched.wait("a leader again") { watched.cluster.leader != nil }
@@ -181,7 +183,7 @@ private final class Watched {
         hasLeader.isSet = true
         let watched = try Watched(quick(server.endpoint))
         try await watched.wait("a member that is up and says why it tells nothing") { watched.cluster.members.first?.refusal == "etcdserver: permission denied" }
-        #expect(watched.cluster.members[0].health == .up && watched.cluster.connection == .connected)
+        #expect(watched.cluster.members[0].presence == .up && watched.cluster.connection == .connected)
         #expect(watched.cluster.leadership == .unnamed(reportedBy: ["e1"]))
         hasLeader.isSet = false
         try await watched.wait("that it has no leader") { watched.cluster.leadership == .none(reportedBy: ["e1"]) }
@@ -246,7 +248,8 @@ private final class Watched {
         }
         let watched = try Watched(quick(server.endpoint))
         try await watched.wait("the second member without an answer") { watched.cluster.members.map(\.isUp) == [true, false] && watched.cluster.members[1].isUnreachable }
-        guard case .unreachable(_, let reason) = watched.cluster.members[1].health else { return }
+        let presence = watched.cluster.members[1].presence
+        guard presence.state == .unknown, let reason = presence.reason else { return }
         #expect(reason.hasPrefix("the server there is not etcd"))
         await watched.end()
         try await server.stop()

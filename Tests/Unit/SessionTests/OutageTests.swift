@@ -7,22 +7,22 @@ import Testing
 
 /// How long no write succeeded, and which events say so.
 @Suite struct OutageTests {
-    private static let millisecond: Int64 = 1_000_000
+    private static func instant(_ milliseconds: Int64) -> Instant { Instant.zero + .milliseconds(milliseconds) }
 
     /// A write every 20 ms from `start` on. Those that are due before `end` wait until then.
     private static func outages(_ ledger: inout OutageLedger, waitingFrom start: Int64, to end: Int64, until stop: Int64) -> [OutageLedger.News] {
         var news: [OutageLedger.News] = []
-        var waiting: [Int64] = []
+        var waiting: [Instant] = []
         for now in stride(from: 0, to: stop, by: 1) {
-            let time = now * millisecond
+            let time = instant(now)
             if now % 20 == 0 {
                 if let word = ledger.began(time, at: time) { news.append(word) }
                 waiting.append(time)
             }
             if let word = ledger.look(at: time) { news.append(word) }
             guard now < start || now >= end else { continue }
-            for due in waiting where time - due >= 2 * millisecond { if let word = ledger.ended(due, succeeded: true, at: time) { news.append(word) } }
-            waiting.removeAll { time - $0 >= 2 * millisecond }
+            for due in waiting where time - due >= .milliseconds(2) { if let word = ledger.ended(due, succeeded: true, at: time) { news.append(word) } }
+            waiting.removeAll { time - $0 >= .milliseconds(2) }
         }
         return news
     }
@@ -31,34 +31,34 @@ import Testing
         var ledger = OutageLedger()
         ledger.join()
         let news = Self.outages(&ledger, waitingFrom: 110, to: 1_700, until: 2_000)
-        #expect(news == [.began(120 * Self.millisecond), .over(since: 120 * Self.millisecond, until: 1_700 * Self.millisecond)])
+        #expect(news == [.began(Self.instant(120)), .over(since: Self.instant(120), until: Self.instant(1_700))])
     }
 
     @Test func writesThatFailOnOneMemberAreNoOutageWhileOthersSucceed() {
         var ledger = OutageLedger()
         ledger.join()
-        _ = ledger.began(0, at: 0)
+        _ = ledger.began(.zero, at: .zero)
         for now in stride(from: Int64(10), to: 900, by: 10) {
-            let time = now * Self.millisecond
+            let time = Self.instant(now)
             #expect(ledger.began(time, at: time) == nil)
-            #expect(ledger.ended(time, succeeded: true, at: time + Self.millisecond) == nil)
+            #expect(ledger.ended(time, succeeded: true, at: time + .milliseconds(1)) == nil)
         }
-        #expect(ledger.ended(0, succeeded: false, at: 905 * Self.millisecond) == nil)
-        #expect(ledger.ended(5, succeeded: true, at: 906 * Self.millisecond) == nil)
+        #expect(ledger.ended(.zero, succeeded: false, at: Self.instant(905)) == nil)
+        #expect(ledger.ended(Instant(nanoseconds: 5), succeeded: true, at: Self.instant(906)) == nil)
     }
 
     @Test func aConsoleThatStoodStillMeasuresNothing() {
         var ledger = OutageLedger()
         ledger.join()
-        _ = ledger.began(0, at: 0)
-        #expect(ledger.ended(0, succeeded: true, at: 20_000 * Self.millisecond) == nil)
+        _ = ledger.began(.zero, at: .zero)
+        #expect(ledger.ended(.zero, succeeded: true, at: Self.instant(20_000)) == nil)
     }
 
     @Test func anOutageWithoutWritersHasNoEnd() {
         var ledger = OutageLedger()
         ledger.join()
-        _ = ledger.began(0, at: 0)
-        #expect(ledger.look(at: 50 * Self.millisecond) == .began(0))
+        _ = ledger.began(.zero, at: .zero)
+        #expect(ledger.look(at: Self.instant(50)) == .began(.zero))
         #expect(ledger.leave() == .abandoned)
     }
 
@@ -67,59 +67,61 @@ import Testing
     private static func at(_ milliseconds: Int64) -> Moment { Moment(milliseconds: 1_000_000 + milliseconds) }
 
     /// n1 leads term 2.
-    private static func reporter() -> ElectionReporter {
-        var reporter = ElectionReporter()
-        reporter.evidence.setMembers([1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "") })
-        reporter.evidence.addLeader(1, term: 2)
-        return reporter
+    private static func history() -> ElectionHistory {
+        var history = ElectionHistory(keepsSteps: false)
+        history.evidence.setMembers([1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "") })
+        history.evidence.addLeader(1, term: 2)
+        return history
     }
 
     /// The members report that the leader was lost, and that the next node has committed.
-    private static func elect(_ reporter: inout ElectionReporter, lostAt: Int64, committedAt: Int64) -> Int64? {
-        let old = reporter.evidence.leaders[reporter.evidence.leaders.count - 1]
+    private static func elect(_ history: inout ElectionHistory, lostAt: Int64, committedAt: Int64) -> Int64? {
+        let old = history.evidence.leaders[history.evidence.leaders.count - 1]
         let (node, term, end) = (MemberID(old.id.rawValue + 1), old.term.next, at(committedAt))
-        reporter.evidence.addHealth(.down(since: at(lostAt), reason: ""), of: old.id, isWitnessed: true, at: at(lostAt))
+        history.evidence.add(.down(since: at(lostAt), reason: ""), of: old.id, isWitnessed: true, at: at(lostAt))
         for kind in [.roleChanged(.leader), .firstCommit(LogIndex(9))] as [ObservedEvent.Kind] {
-            reporter.add(RaftEvent(node: node, atMicroseconds: end.microseconds, term: term, kind: kind))
+            history.add([RaftEvent(node: node, atMicroseconds: end.microseconds, term: term, kind: kind)])
         }
         let kind = ClusterEvent.Kind.elected(
             leader: "", previous: "", fromTerm: old.term, term: term, unavailableMilliseconds: nil,
             toleranceMilliseconds: nil)
-        return figure(reporter.announce(ClusterEvent(id: term.rawValue, at: end, kind: kind), term: term))
+        var event = ClusterEvent(id: term.rawValue, at: end, kind: kind)
+        history.announce(&event)
+        return figure(event)
     }
 
-    private static func figure(_ event: ClusterEvent) -> Int64? { event.outage?.exact.map { $0 / 1_000 } }
+    private static func figure(_ event: ClusterEvent) -> Int64? { event.outage?.exact?.milliseconds }
 
     /// The members elect within 50 ms, and a split keeps all writes waiting for 9 s: two elections, one outage.
     @Test func allElectionsOfAnOutageHaveItsLength() {
-        var reporter = Self.reporter()
-        _ = reporter.add(.began(Self.at(1_010)))
-        #expect(Self.elect(&reporter, lostAt: 1_000, committedAt: 1_050) == nil, "writes still wait")
-        #expect(Self.elect(&reporter, lostAt: 3_418, committedAt: 5_000) == nil)
-        #expect(reporter.add(.over(Outage(since: Self.at(1_010), milliseconds: 9_000))) == nil)
-        #expect(reporter.takeChanges().map(Self.figure) == [9_010, 9_010])
+        var history = Self.history()
+        _ = history.add(.began(Self.at(1_010)))
+        #expect(Self.elect(&history, lostAt: 1_000, committedAt: 1_050) == nil, "writes still wait")
+        #expect(Self.elect(&history, lostAt: 3_418, committedAt: 5_000) == nil)
+        #expect(history.add(.over(Outage(since: Self.at(1_010), length: .milliseconds(9_000)))) == nil)
+        #expect(history.takeChanges().map(Self.figure) == [9_010, 9_010])
     }
 
     @Test(arguments: [(1_160, 930), (995, 930), (500, 1_430)] as [(Int64, Int64)])
     func anOutageCountsFromTheLossUnlessWritesWaitedBefore(firstWrite: Int64, expected: Int64) {
-        var reporter = Self.reporter()
-        _ = reporter.add(.over(Outage(since: Self.at(firstWrite), milliseconds: 1_930 - firstWrite)))
-        #expect(Self.elect(&reporter, lostAt: 1_000, committedAt: 1_925) == expected)
+        var history = Self.history()
+        _ = history.add(.over(Outage(since: Self.at(firstWrite), length: .milliseconds(1_930 - firstWrite))))
+        #expect(Self.elect(&history, lostAt: 1_000, committedAt: 1_925) == expected)
     }
 
     @Test func withoutWritersTheMembersTell() {
-        var reporter = Self.reporter()
-        #expect(Self.elect(&reporter, lostAt: 1_000, committedAt: 1_058) == 58)
-        _ = reporter.add(.began(Self.at(2_000)))
-        #expect(Self.elect(&reporter, lostAt: 2_000, committedAt: 2_060) == nil)
-        _ = reporter.add(.abandoned)
-        #expect(reporter.takeChanges().map(Self.figure) == [60])
+        var history = Self.history()
+        #expect(Self.elect(&history, lostAt: 1_000, committedAt: 1_058) == 58)
+        _ = history.add(.began(Self.at(2_000)))
+        #expect(Self.elect(&history, lostAt: 2_000, committedAt: 2_060) == nil)
+        _ = history.add(.abandoned)
+        #expect(history.takeChanges().map(Self.figure) == [60])
     }
 
     @Test func anOutageWithoutAnElectionIsAnEventOfItsOwn() {
-        var reporter = Self.reporter()
-        let long = Outage(since: Self.at(0), milliseconds: 4_000)
-        #expect(reporter.add(.over(long)) == long)
-        #expect(reporter.add(.over(Outage(since: Self.at(8_000), milliseconds: 60))) == nil)
+        var history = Self.history()
+        let long = Outage(since: Self.at(0), length: .milliseconds(4_000))
+        #expect(history.add(.over(long)) == long)
+        #expect(history.add(.over(Outage(since: Self.at(8_000), length: .milliseconds(60)))) == nil)
     }
 }

@@ -56,11 +56,12 @@ import Testing
 
     /// A console that plays the recording, up to any time.
     private struct Player {
-        private(set) var history = ElectionHistory()
+        private var knowledge = ClusterKnowledge()
         private(set) var frames: [NodeFrame] = []
-        private var cluster = ClusterState(name: "", kind: .playground)
         private(set) var writes: [CanaryWrite] = []
         private var events: ArraySlice<RecordedEvent>
+
+        var history: ElectionHistory { knowledge.elections }
 
         init(seed: UInt64, profile: Profile, span: TimeSpan) throws {
             let path = NSTemporaryDirectory() + "picture-\(UUID().uuidString).jsonl"
@@ -74,14 +75,10 @@ import Testing
             while let next = events.first, next.at.milliseconds <= microseconds / 1_000 {
                 events.removeFirst()
                 switch next.event {
-                case .cluster(let state):
-                    cluster = state
-                    history.observe(state, at: next.at)
-                case .raft(let fresh): history.heard(fresh, cluster: cluster)
-                case .events(let fresh): history.heard(fresh, cluster: cluster)
+                case .cluster, .raft, .events: knowledge.apply(.published(next.event), at: next.at)
                 case .canary(let fresh): writes += fresh
                 case .frames(let fresh):
-                    history.heard(fresh)
+                    knowledge.apply(.published(next.event), at: next.at)
                     frames += fresh
                 default: break
                 }
@@ -116,7 +113,7 @@ import Testing
             // The picture has one state for each microsecond.
             guard (simulation.queue.nextAt ?? .max) / 1_000 > simulation.time / 1_000 else { continue }
             player.play(until: now)
-            for node in player.history.picture(at: now).nodes {
+            for node in player.history.picture(at: Moment(microseconds: now)).nodes {
                 guard let states = past[node.id], let truth = states.last?.truth else { continue }
                 var place: String { "seed \(seed), \(now - origin) µs" }
                 try #require(truth.hasElectionState(of: node), "\(place): \(truth) is drawn as \(node)")
@@ -147,14 +144,14 @@ import Testing
             let facts: Comment = "seed \(seed): \(election.record)"
             // Faults have whole milliseconds.
             let inside = player.writes.first {
-                $0.outcome != .failed && $0.dueMicroseconds >= election.lostAt + 1_000
-                    && $0.dueMicroseconds + $0.tookMicroseconds < electedAt
+                $0.outcome != .failed && $0.dueAt >= election.lostAt.later(by: .milliseconds(1))
+                    && $0.dueAt.later(by: .microseconds($0.tookMicroseconds)) < electedAt
             }
             #expect(inside == nil, facts)
             let phases = Election.Phase.allCases.compactMap(election.duration)
             guard phases.count == Election.Phase.allCases.count else { continue }
-            #expect(phases.dropLast().reduce(0, +) == election.noLeader, facts)
-            #expect(phases.reduce(0, +) == election.noWrites, facts)
+            #expect(phases.dropLast().reduce(TimeSpan.zero, +) == election.noLeader, facts)
+            #expect(phases.reduce(TimeSpan.zero, +) == election.noWrites, facts)
         }
         return player.history.changes.count { $0.record.isLossMeasured }
     }

@@ -2,6 +2,7 @@ import Base
 import Foundation
 import Testing
 
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
 

@@ -3,6 +3,7 @@ import Synchronization
 import Testing
 
 @testable import QuarterdeckConnections
+@testable import QuarterdeckMemberLogs
 @testable import QuarterdeckModel
 @testable import QuarterdeckSession
 

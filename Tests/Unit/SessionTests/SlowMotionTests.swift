@@ -156,9 +156,9 @@ import Testing
             try await session.wait("a new leader") { session.cluster.leader.map { $0.id != old } ?? false }
             let events = session.raft.filter { $0.atMicroseconds > killed }
             let won = try #require(events.first { $0.term > term && $0.kind == .roleChanged(.leader) })
-            #expect(session.times.wasSlowed(from: killed, to: won.atMicroseconds))
+            #expect(session.times.wasSlowed(from: Moment(microseconds: killed), to: won.at))
             // A timer of 600 ms, less one heartbeat and its way, and then four ways of 30 ms.
-            #expect(session.times.nodeMicroseconds(from: killed, to: won.atMicroseconds) > 500_000)
+            #expect(session.times.nodeTime(from: Moment(microseconds: killed), to: won.at) > .microseconds(500_000))
             #expect(!events.contains { $0.kind == .leaderConnectionLost(leader: old) })
 
             // A real client's write takes two ways, and succeeds.
@@ -166,7 +166,8 @@ import Testing
             let start = Clock.nowMicroseconds()
             _ = try await client.put([1], [2], options: CallOptions(timeout: .seconds(90)))
             await client.close()
-            #expect(session.times.nodeMicroseconds(from: start, to: Clock.nowMicroseconds()) >= 60_000)
+            let end = Moment(microseconds: Clock.nowMicroseconds())
+            #expect(session.times.nodeTime(from: Moment(microseconds: start), to: end) >= .microseconds(60_000))
 
             try await session.wait("its frames") { survivors.allSatisfy { session[$0]?.leader == won.node } }
             #expect(session.cluster.checks?.failures == [])

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckFrames
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import Raft
 import Testing
 
@@ -73,9 +74,10 @@ import Testing
         for (mode, at) in [(ClusterTime.Mode.slow, 1_000), (.held, 2_000), (.stepping, 5_000), (.normal, 5_050)] {
             history.take(ClusterTime(mode: mode, atMicroseconds: Int64(at)))
         }
-        #expect(history.nodeMicroseconds(from: 0, to: 6_000) == 2_100)
-        #expect(history.nodeMicroseconds(from: 1_500, to: 3_000) == 50)
-        #expect(history.wasSlowed(from: 0, to: 6_000) && history.wasSlowed(from: 2_500, to: 2_600))
-        #expect(!history.wasSlowed(from: 0, to: 999) && !history.wasSlowed(from: 5_050, to: 9_000))
+        let at = { (microseconds: Int64) in Moment(microseconds: microseconds) }
+        #expect(history.nodeTime(from: at(0), to: at(6_000)) == .microseconds(2_100))
+        #expect(history.nodeTime(from: at(1_500), to: at(3_000)) == .microseconds(50))
+        #expect(history.wasSlowed(from: at(0), to: at(6_000)) && history.wasSlowed(from: at(2_500), to: at(2_600)))
+        #expect(!history.wasSlowed(from: at(0), to: at(999)) && !history.wasSlowed(from: at(5_050), to: at(9_000)))
     }
 }

@@ -102,7 +102,7 @@ import Testing
     @Test func aPausedNodeIsNotResumedByItsName() {
         var session = Session(Self.size)
         var cluster = session.model.cluster
-        cluster.members[1].health = .paused(since: session.model.now)
+        cluster.members[1].presence = .paused(since: session.model.now)
         session.tell(.cluster(cluster))
         Self.run("freeze n2", in: &session)
         #expect(ToggleScenes.changes(session).isEmpty && session.screen.contains("paused already"))

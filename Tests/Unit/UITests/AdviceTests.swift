@@ -7,7 +7,7 @@ import Testing
 @Suite struct AdviceTests {
     private static func cluster() -> ClusterState {
         let members = ([1, 2] as [UInt64]).map {
-            MemberState(id: MemberID($0), name: "m\($0)", endpoint: "h\($0):2379", role: .follower, health: .up)
+            MemberState(id: MemberID($0), name: "m\($0)", endpoint: "h\($0):2379", role: .follower, presence: .up)
         }
         var cluster = ClusterState(name: "c", kind: .attached, connection: .connected, members: members)
         cluster.tls = ClientTLS(authority: "ca.pem", certificate: nil, key: nil)
@@ -28,16 +28,22 @@ import Testing
         }
     }
 
-    @Test(arguments: [MemberLife.blocked, .shuttingDown(isLogged: true), .unknown, .serving])
-    func onlyAMemberThatIsGoneIsToBeStarted(other: MemberLife) {
-        let steps: [String] = MemberLife.advice(for: [(name: "m1", life: other), (name: "m2", life: .gone)])
+    @Test(arguments: [MemberCondition.blocked, .stopping, .unknown, .follower])
+    func onlyAMemberThatIsGoneIsToBeStarted(other: MemberCondition) {
+        func member(_ id: MemberID, _ state: MemberCondition) -> MemberVerdict {
+            MemberVerdict(
+                id: id, name: "m\(id.rawValue)", isVoter: true, state: state,
+                basis: Basis(state == .stopping ? .log : .probe, isBeginningSeen: true), standing: state,
+                isReached: state == .follower)
+        }
+        let steps: [String] = MemberVerdict.advice(for: [member(1, other), member(2, .down)])
         #expect(steps.filter { $0.contains("Start") } == ["Start m2 again."])
         #expect(steps.count { $0.contains("m1") } == 1)
     }
 
     @Test func theRepairStepsDoNotStartAMemberThatIsOnlySilent() {
         var cluster = Self.cluster()
-        cluster.members[1].health = .unreachable(since: Moment(milliseconds: 0), reason: "timed out")
+        cluster.members[1].presence = .unreachable(since: Moment(milliseconds: 0), reason: "timed out")
         let guide = "\(Guide(withoutQuorum: cluster, cluster.verdict(at: Moment(milliseconds: 60_000)), ""))"
         #expect(guide.contains("Bring them back") && !guide.contains("Start them again"), "\(guide)")
     }

@@ -2,6 +2,7 @@ import QuarterdeckTestNeeds
 import Testing
 @testable import QuarterdeckClusterScreens
 @testable import QuarterdeckModel
+@testable import QuarterdeckMonitoring
 @testable import QuarterdeckScreenKit
 @testable import QuarterdeckUI
 @testable import QuarterdeckWidgets
@@ -397,19 +398,19 @@ import Testing
 
     @Test(arguments: [("30s", 30_000), ("1m30s", 90_000), ("500ms", 500), ("1.5s", 1_500), ("2h", 7_200_000), ("45", 45_000), ("1m 5s", 65_000)] as [(String, Int64)])
     func timesAreReadAsTyped(text: String, milliseconds: Int64) {
-        #expect(FaultText.milliseconds(of: text) == milliseconds)
+        #expect(FaultText.duration(of: text)?.milliseconds == milliseconds)
     }
 
     @Test(arguments: ["", "s", "30x", "40ms0", "-3s", "1..5s", "inf", "1m30"])
-    func otherTextsAreNoTimes(text: String) { #expect(FaultText.milliseconds(of: text) == nil) }
+    func otherTextsAreNoTimes(text: String) { #expect(FaultText.duration(of: text) == nil) }
 
     @Test func spansReadBackAsTheyAreWritten() {
         var random = Seeded(5)
         for _ in 0..<300 {
             let seconds = Int64.random(in: 1...3_599, using: &random) * 1_000
-            #expect(FaultText.milliseconds(of: FaultText.span(seconds)) == seconds)
+            #expect(FaultText.duration(of: Format.period(milliseconds: seconds))?.milliseconds == seconds)
             let milliseconds = Int64.random(in: 1...999, using: &random)
-            #expect(FaultText.milliseconds(of: FaultText.span(milliseconds)) == milliseconds)
+            #expect(FaultText.duration(of: Format.period(milliseconds: milliseconds))?.milliseconds == milliseconds)
         }
     }
 }

@@ -41,9 +41,10 @@ import Testing
         #expect(above.count <= 2)
         var canvas = Canvas(size: Size(columns: 40, rows: 3))
         canvas.sparkline(values, 0, 0, width: 40, maximum: top) { _ in .slot(.series1) }
-        let axis = TimeAxis(column: 0, columns: 40, start: 0, microsecondsPerColumn: 10)
-        canvas.curve(axis, Rect(column: 0, row: 1, columns: 40, rows: 1), maximum: top, until: 400) { start, _ in
-            values[Int(start / 10)]
+        let axis = TimeAxis(column: 0, columns: 40, start: .epoch, perColumn: .microseconds(10))
+        let end = Moment(microseconds: 400)
+        canvas.curve(axis, Rect(column: 0, row: 1, columns: 40, rows: 1), maximum: top, until: end) { start, _ in
+            values[Int(start.microseconds / 10)]
         }
         for (column, value) in values.enumerated() {
             canvas.column(value ?? 0, of: top, Rect(column: column, row: 2, columns: 1, rows: 1), .plain)

@@ -94,7 +94,7 @@ import Testing
         func offers(isLostByLeader: Bool, _ certificates: Check.State) -> Bool {
             let check = (Check.Topic.peerCertificates, certificates, [1], "n2's peer certificate has expired")
             let session = Self.members(Size(columns: 120, rows: 36), check) { state, now in
-                state.members[0].health = .down(since: now, reason: "connection refused")
+                state.members[0].presence = .down(since: now, reason: "connection refused")
                 guard isLostByLeader else { return }
                 state.members[2].peers = [
                     PeerContact(id: Self.ids[0], isConnected: false, quietMilliseconds: nil, at: now)
@@ -141,7 +141,7 @@ import Testing
 
     @Test func aPausedMemberFallsBehindAndTheLeaderDoesNot() {
         var state = Sample.cluster(now: Moment(milliseconds: 0))
-        (state.members[0].health, state.members[0].lag) = (.paused(since: Moment(milliseconds: 0)), 0)
+        (state.members[0].presence, state.members[0].lag) = (.paused(since: Moment(milliseconds: 0)), 0)
         (state.members[2].commit, state.members[2].lag) = (50_000, 10)
         #expect(state.lag(of: state.members[0]) == 1_770 && state.lag(of: state.members[2]) == 0)
     }

@@ -24,7 +24,7 @@ import Testing
         var state = session.model.cluster
         for case .kill(let id) in faults {
             guard let index = state.members.firstIndex(where: { $0.id == id }) else { continue }
-            (state.members[index].health, state.members[index].role) = (
+            (state.members[index].presence, state.members[index].role) = (
                 .down(since: session.model.now, reason: "killed"), .unknown
             )
         }

@@ -115,7 +115,7 @@ struct ElectionScript {
     mutating func kill(_ at: Int64, leader: Int, heir: Int, term: Term, timer: Int64 = 1_040_000) {
         fault(at, .kill(Self.id(leader)))
         let since = moment(at)
-        cluster(at + 30_000) { $0.members[leader - 1].health = .down(since: since, reason: "killed") }
+        cluster(at + 30_000) { $0.members[leader - 1].presence = .down(since: since, reason: "killed") }
         tell(at + 30_000, .memberDown(member: "n\(leader)", reason: "killed", byYou: true, wasLeader: true))
         let others = voters(besides: [leader, heir])
         for (index, node) in others.enumerated() { sample(at + 900_000, node, .follower, term, leader: 0, left: timer - 900_000 + [231_000, 388_000, 906_000][index % 3]) }
@@ -136,7 +136,7 @@ struct ElectionScript {
 
     mutating func restart(_ at: Int64, _ node: Int, term: Term) {
         heal(at, .kill(Self.id(node)))
-        cluster(at + 10_000) { $0.members[node - 1].health = .up }
+        cluster(at + 10_000) { $0.members[node - 1].presence = .up }
         raft(at + 20_000, node, term, .roleChanged(.follower))
     }
 
@@ -185,7 +185,7 @@ struct ElectionScript {
         raft(at + commit, leader, term, .firstCommit(LogIndex(48_103)))
         cluster(at + commit + 20_000) { state in
             for index in state.members.indices {
-                if case .down = state.members[index].health { continue }
+                if state.members[index].presence.state == .down { continue }
                 state.members[index].role = index + 1 == leader ? .leader : .follower
                 state.members[index].term = term
             }
@@ -195,7 +195,7 @@ struct ElectionScript {
     private func voters(besides: [Int]) -> [Int] {
         (1...cluster.members.count).filter { node in
             if besides.contains(node) { return false }
-            if case .down = cluster.members[node - 1].health { return false }
+            if cluster.members[node - 1].presence.state == .down { return false }
             return true
         }
     }

@@ -42,7 +42,7 @@ import Testing
     @Test func aLeaderThatStaysCutOffDoesNotHideItsSuccessor() {
         var session = Self.failover(nodes: 3)
         var cluster = session.model.cluster
-        cluster.members[0].health = .isolated(since: session.model.now)
+        cluster.members[0].presence = .isolated(since: session.model.now)
         session.tell(.cluster(cluster))
         let lines = session.grid.lines
         #expect(lines[2].contains("n3 took over from n1. No writes for"), "\(session.screen)")
@@ -116,22 +116,24 @@ import Testing
                 toleranceMilliseconds: nil))
         let history = ElectionsTests.session(script).model.elections
         let election = try #require(history.elections.last)
-        #expect(election.noLeader == 759_000 && election.noWrites == 761_000)
-        #expect(history.summary(of: election).map { ($0.at - election.lostAt) / 1_000 } == [0, 10, 40, 759, 761])
-        #expect([-1, 0].map { history.lanes[0].state(at: election.lostAt + $0) } == [.leader, .down])
+        #expect(election.noLeader == .microseconds(759_000) && election.noWrites == .microseconds(761_000))
+        #expect(
+            history.summary(of: election).map { $0.at.since(election.lostAt).milliseconds } == [0, 10, 40, 759, 761])
+        #expect(
+            [election.lostAt.justBefore, election.lostAt].map { history.lanes[0].state(at: $0) } == [.leader, .down])
     }
 
     /// A console that is behind stamps the cluster's status with another time than the nodes' events have.
     @Test(arguments: [4_900_000, 9_000_000] as [Int64]) func aLeaderHasOneCrownAfterItsCampaign(statusAt: Int64) {
-        var history = ElectionHistory()
+        var knowledge = ClusterKnowledge()
         var cluster = Sample.cluster(now: Self.start, nodes: 3)
-        history.observe(cluster, at: Self.start)
+        knowledge.apply(.published(.cluster(cluster)), at: Self.start)
         let moment = Self.start.advanced(byMilliseconds: statusAt / 1_000)
         for index in cluster.members.indices {
             (cluster.members[index].role, cluster.members[index].term) = (index == 0 ? .leader : .follower, 13)
             cluster.members[index].sampledAt = moment
         }
-        history.observe(cluster, at: moment)
+        knowledge.apply(.published(.cluster(cluster)), at: moment)
         let kinds: [ObservedEvent.Kind] = [
             .roleChanged(.preCandidate), .roleChanged(.candidate), .roleChanged(.leader),
         ]
@@ -139,8 +141,8 @@ import Testing
             let at = Self.start.microseconds + 5_000_000 + Int64(index) * 10_000
             return RaftEvent(node: cluster.members[0].id, atMicroseconds: at, term: 13, kind: kind)
         }
-        history.heard(events, cluster: cluster)
-        #expect(history.lanes[0].roles.map(\.state) == [.follower, .preCandidate, .candidate, .leader])
+        knowledge.apply(.published(.raft(events)), at: moment)
+        #expect(knowledge.elections.lanes[0].roles.map(\.state) == [.follower, .preCandidate, .candidate, .leader])
     }
 
     // MARK: The console's own traffic

@@ -12,6 +12,8 @@ import Testing
 @Suite(.needs) struct ElectionsTests {
     static let start = Moment(milliseconds: 1_763_923_327_000)
 
+    private static func at(_ microseconds: Int64) -> Moment { start.later(by: .microseconds(microseconds)) }
+
     static func session(_ script: ElectionScript, until end: Int64 = .max, size: Size = Size(columns: 120, rows: 36)) -> Session {
         var session = Session(size)
         script.play(to: &session, until: end)
@@ -42,16 +44,16 @@ import Testing
         #expect(election.causeText == "kill n1 (you)")
         #expect(election.fromTerm == 11 && election.term == 12)
         #expect(election.previous == ElectionScript.id(1) && election.leader == ElectionScript.id(3))
-        #expect(election.duration(.detect) == 1_040_000)
-        #expect(election.duration(.preVote) == 28_000)
-        #expect(election.duration(.vote) == 15_000)
-        #expect(election.duration(.firstCommit) == 9_000)
-        #expect(election.noLeader == 1_083_000)
+        #expect(election.duration(.detect) == .microseconds(1_040_000))
+        #expect(election.duration(.preVote) == .microseconds(28_000))
+        #expect(election.duration(.vote) == .microseconds(15_000))
+        #expect(election.duration(.firstCommit) == .microseconds(9_000))
+        #expect(election.noLeader == .microseconds(1_083_000))
         #expect(election.votes == 3 && election.voters == 5 && election.splitVotes == 0)
         #expect(election.remark == "n3's timer of 1,040 ms fired first (n2 had 231 ms left, n4 388 ms, n5 906 ms)")
         let clients = try #require(election.clients)
         #expect(clients.failed == 3 && clients.retried > 40)
-        #expect(election.noWrites == 1_092_000, "as the cluster's event says")
+        #expect(election.noWrites == .microseconds(1_092_000), "as the cluster's event says")
         #expect(election.check == Election.WriteCheck(lost: 0, checked: 1_750))
         let steps = elections.steps(of: election).map(\.text)
         #expect(steps == ["You killed n1; it led", "n3's timer fires (1,040 ms)", "n3 asks for pre-votes, term 12", "n2 n4 n5 would vote for n3", "n3 asks for votes, term 12", "n2 n4 n5 vote for n3",
@@ -71,7 +73,7 @@ import Testing
         let elections = Self.session(script).model.elections
         let election = try #require(elections.elections.last)
         #expect(election.remark == "n2 n3 n4 n5 saw the connection to n1 break after 3.4 ms: no timer had to run out")
-        #expect(election.duration(.detect) == 3_400 && election.noLeader == 40_000)
+        #expect(election.duration(.detect) == .microseconds(3_400) && election.noLeader == .microseconds(40_000))
         #expect(elections.steps(of: election)[1].text == "n2 n3 n4 n5 lose the connection to n1")
         // The process died by itself: the same, without anybody who did it.
         var alone = ElectionScript(start: Self.start, leader: 1, term: 11)
@@ -81,15 +83,15 @@ import Testing
 
     @Test func lanesShowWhatEachNodeWas() throws {
         let elections = Self.session(Self.killed()).model.elections
-        let at = { (node: Int, microseconds: Int64) in elections.lanes[node - 1].state(at: Self.start.microseconds + microseconds) }
+        let at = { (node: Int, microseconds: Int64) in elections.lanes[node - 1].state(at: Self.at(microseconds)) }
         #expect(at(1, 9_999_000) == .leader && at(1, 10_000_000) == .down && at(1, 15_000_000) == .down)
         #expect(at(3, 11_000_000) == .follower && at(3, 11_050_000) == .preCandidate && at(3, 11_070_000) == .candidate && at(3, 11_083_000) == .leader)
         #expect(at(2, 11_050_000) == .follower)
-        #expect(elections.hasHeartbeat(from: Self.start.microseconds + 9_000_000, to: Self.start.microseconds + 9_100_000))
-        #expect(!elections.hasHeartbeat(from: Self.start.microseconds + 10_500_000, to: Self.start.microseconds + 10_600_000))
+        #expect(elections.hasHeartbeat(from: Self.at(9_000_000), to: Self.at(9_100_000)))
+        #expect(!elections.hasHeartbeat(from: Self.at(10_500_000), to: Self.at(10_600_000)))
         #expect(elections.votes.count { !$0.isPreVote } == 3)
-        #expect(elections.term(at: Self.start.microseconds + 11_000_000) == 11)
-        #expect(elections.term(at: Self.start.microseconds + 11_083_000) == 12)
+        #expect(elections.term(at: Self.at(11_000_000)) == 11)
+        #expect(elections.term(at: Self.at(11_083_000)) == 12)
     }
 
     @Test func whileNobodyLeadsTheElectionUnderWayIsShown() throws {
@@ -106,8 +108,8 @@ import Testing
     @Test func aTransferIsNoFailure() throws {
         let election = try #require(Self.session(ElectionScript.minute(start: Self.start), until: 20_000_000).model.elections.elections.last)
         #expect(election.causeText == "handed over to n1 (you)")
-        #expect(election.noLeader == 11_000)
-        #expect(election.duration(.detect) == 1_200)
+        #expect(election.noLeader == .microseconds(11_000))
+        #expect(election.duration(.detect) == .microseconds(1_200))
     }
 
     @Test func aSplitVoteIsCounted() throws {
@@ -117,7 +119,7 @@ import Testing
         #expect(election.fromTerm == 12 && election.term == 14 && election.splitVotes == 1)
         #expect(elections.steps(of: election).map(\.text).contains("n2 refuses n5: already voted"))
         // The old leader cannot reach a majority: cut off from the moment of the partition.
-        #expect(elections.lanes[2].state(at: Self.start.microseconds + 44_100_000) == .cutOff)
+        #expect(elections.lanes[2].state(at: Self.at(44_100_000)) == .cutOff)
         #expect(elections.elections.map(\.number) == [1, 2, 3])
     }
 
@@ -167,12 +169,13 @@ import Testing
             return session.model.elections
         }
         let byRole = try #require(played { if case .elected = $0.kind { true } else { false } }.elections.last)
-        #expect(byRole.leader == ElectionScript.id(3) && byRole.noLeader == 1_083_000 && !byRole.isOutline)
+        #expect(byRole.leader == ElectionScript.id(3) && byRole.noLeader == .microseconds(1_083_000))
+        #expect(!byRole.isOutline)
         // Nothing of the winner: what the cluster's events say.
         let outline = try #require(played { _ in true }.elections.last)
         #expect(outline.isOutline && outline.leader == ElectionScript.id(3) && outline.previous == ElectionScript.id(1))
         #expect(outline.causeText == "kill n1 (you)")
-        #expect(outline.noLeader == 1_100_000 && outline.noWrites == 1_092_000)
+        #expect(outline.noLeader == .microseconds(1_100_000) && outline.noWrites == .microseconds(1_092_000))
         #expect(Election.Phase.allCases.allSatisfy { outline.duration($0) == nil })
         // Nothing of the voters: what the candidate counted.
         let counted = played { $0.node != ElectionScript.id(3) }
@@ -193,7 +196,7 @@ import Testing
         let calm = Self.session(script, until: 9_000_000).model.elections
         #expect(calm.pending == nil && calm.elections.isEmpty)
         let election = try #require(Self.session(script).model.elections.elections.last)
-        #expect(election.duration(.detect) == 1_040_000)
+        #expect(election.duration(.detect) == .microseconds(1_040_000))
         #expect(election.causeText == "kill n1 (you)")
     }
 
@@ -215,7 +218,7 @@ import Testing
         script.kill(10_000_000, leader: 1, heir: 3, term: 11)
         script.canary(0, 16_000_000, outages: [(10_000_000, 11_092_000), (11_600_000, 13_800_000)])
         let clients = try #require(Self.session(script).model.elections.elections.last?.clients)
-        #expect(clients.firstAcknowledged.map { (11_090_000...11_120_000).contains($0 - Self.start.microseconds) } == true)
+        #expect(clients.firstAcknowledged.map { (Self.at(11_090_000)...Self.at(11_120_000)).contains($0) } == true)
         // A canary that began after it has nothing to say of it.
         var late = ElectionScript(start: Self.start, leader: 1, term: 11)
         late.kill(10_000_000, leader: 1, heir: 3, term: 11)
@@ -247,7 +250,7 @@ import Testing
         script.tell(5_200_000, .memberUp(member: "n1", afterMilliseconds: 180))
         let elections = Self.session(script).model.elections
         #expect(elections.elections.last?.causeText == "n1 was stopped")
-        let at = { (microseconds: Int64) in elections.lanes[0].state(at: Self.start.microseconds + microseconds) }
+        let at = { (microseconds: Int64) in elections.lanes[0].state(at: Self.at(microseconds)) }
         #expect(at(5_100_000) == .down && at(5_300_000) != .down)
     }
 
@@ -273,22 +276,33 @@ import Testing
     }
 
     @Test func memoryIsBounded() {
-        var state = ElectionHistory()
+        var knowledge = ClusterKnowledge()
         var cluster = Sample.cluster(now: Self.start, nodes: 3)
         cluster.isPushed = true
-        state.observe(cluster, at: Self.start)
+        knowledge.apply(.published(.cluster(cluster)), at: Self.start)
         for term in 1...1_200 as ClosedRange<UInt64> {
             let at = Self.start.microseconds + Int64(term) * 10_000_000
             let node = ElectionScript.ids[Int(term % 3)]
-            state.heard([RaftEvent(node: node, atMicroseconds: at, term: Term(term), kind: .electionTimeout(after: .microseconds(1_000_000))),
-                         RaftEvent(node: node, atMicroseconds: at + 2_000, term: Term(term), kind: .voteAsked),
-                         RaftEvent(node: ElectionScript.ids[Int(term + 1) % 3], atMicroseconds: at + 3_000, term: Term(term), kind: .voteCast(for: node, isPreVote: false)),
-                         RaftEvent(node: node, atMicroseconds: at + 4_000, term: Term(term), kind: .elected(votes: 2, voters: 3)),
-                         RaftEvent(node: node, atMicroseconds: at + 5_000, term: Term(term), kind: .firstCommit(LogIndex(term)))], cluster: cluster)
-            state.heard((0..<50).map { CanaryWrite(dueMicroseconds: at + Int64($0) * 20_000, tookMicroseconds: 2_000, outcome: .acknowledged) })
+            let voter = ElectionScript.ids[Int(term + 1) % 3]
+            func event(_ node: MemberID, after delay: Int64, _ kind: ObservedEvent.Kind) -> RaftEvent {
+                RaftEvent(node: node, atMicroseconds: at + delay, term: Term(term), kind: kind)
+            }
+            let events = [
+                event(node, after: 0, .electionTimeout(after: .microseconds(1_000_000))),
+                event(node, after: 2_000, .voteAsked),
+                event(voter, after: 3_000, .voteCast(for: node, isPreVote: false)),
+                event(node, after: 4_000, .elected(votes: 2, voters: 3)),
+                event(node, after: 5_000, .firstCommit(LogIndex(term))),
+            ]
+            let writes = (0..<50 as Range<Int64>).map {
+                CanaryWrite(dueMicroseconds: at + $0 * 20_000, tookMicroseconds: 2_000, outcome: .acknowledged)
+            }
+            knowledge.apply(.published(.raft(events)), at: Moment(microseconds: at))
+            knowledge.apply(.published(.canary(writes)), at: Moment(microseconds: at))
         }
+        let state = knowledge.elections
         #expect(state.elections.count <= ElectionHistory.electionLimit && state.elections.count > 300)
-        #expect(state.writes.count <= 2 * ElectionHistory.writeLimit + 50)
+        #expect(state.writes.all.count <= 2 * WriteHistory.writeLimit + 50)
         #expect(state.elections.last?.number == 1_200)
         #expect(state.lanes.allSatisfy { $0.roles.count <= NodeLane.changeLimit })
     }
@@ -374,7 +388,9 @@ import Testing
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout[.steps].column + 10, row: layout[.steps].row + 2))))
             #expect(session.model.electionsScreen.state.step == 1)
             let plot = session.model.electionsScreen.timelinePlot
-            let kill = plot.column + Int((session.model.electionsScreen.shown!.lostAt - session.model.electionsScreen.timelineStart) / session.model.electionsScreen.state.perColumn)
+            let axis = session.model.electionsScreen.timelineAxis
+            let lostAt = session.model.electionsScreen.shown!.lostAt
+            let kill = plot.column + lostAt.since(axis.start).count(of: axis.perColumn)
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: kill, row: plot.row))))
             #expect(session.model.electionsScreen.state.step == 0)
             session.press(KeyPress(.tab), KeyPress(.tab))

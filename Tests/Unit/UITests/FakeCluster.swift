@@ -273,7 +273,7 @@ enum Sample {
         state.keyCount = 312
         let ids: [MemberID] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
         for index in 0..<nodes {
-            var member = MemberState(id: ids[index], name: "n\(index + 1)", endpoint: "127.0.0.1:\(2379 + 10_000 * (index * 2))", role: index == 2 % nodes ? .leader : .follower, health: .up)
+            var member = MemberState(id: ids[index], name: "n\(index + 1)", endpoint: "127.0.0.1:\(2379 + 10_000 * (index * 2))", role: index == 2 % nodes ? .leader : .follower, presence: .up)
             member.term = 12
             member.commit = 48_230
             member.applied = index == 1 ? 48_221 : 48_230
@@ -337,7 +337,7 @@ enum Sample {
             for index in state.members.indices {
                 state.members[index].sampledAt = session.model.now
                 state.members[index].role = second < 40 ? (index == 0 ? .leader : .follower) : (index == 2 ? .leader : .follower)
-                if second >= 40, index == 0 { state.members[index].health = .down(since: session.model.now.advanced(byMilliseconds: -Int64(second - 40) * 1_000), reason: "killed") }
+                if second >= 40, index == 0 { state.members[index].presence = .down(since: session.model.now.advanced(byMilliseconds: -Int64(second - 40) * 1_000), reason: "killed") }
                 if isGap, index == 2 { state.members[index].role = .candidate }
                 let commit = UInt64(48_230 + second * 300)
                 state.members[index].commit = commit

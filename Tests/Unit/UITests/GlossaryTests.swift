@@ -44,7 +44,7 @@ import Testing
                 #expect(!Glossary.places(in: canvas.grid, on: screen).isEmpty, "\(label) on \(screen.title)")
             }
         }
-        let states: [RoleLanes.State] = [
+        let states: [MemberCondition] = [
             .starting, .leader, .follower, .preCandidate, .candidate, .learner, .paused, .hung, .cutOff, .down, .noLeader, .answers, .unreachable, .unknown,
         ]
         check(states.map { RoleLanes.text($0).label }, on: .overview)

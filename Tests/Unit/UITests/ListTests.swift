@@ -365,7 +365,7 @@ import Testing
         session.type("kill n")
         #expect((session.model.overlay as? Menu)?.selected?.title == "kill n1")
         var state = session.model.cluster
-        state.members[0].health = .down(since: session.model.now, reason: "killed")
+        state.members[0].presence = .down(since: session.model.now, reason: "killed")
         session.tell(.cluster(state))
         session.press(KeyPress(.enter))
         #expect(ChaosTests.added(session).isEmpty, "\(ChaosTests.added(session))")

@@ -28,7 +28,7 @@ extension Sample {
                 continue
             }
             state.members[other] = MemberState(id: member.id, name: member.name, endpoint: "\(member.name).etcd:2379", role: member.role == .leader ? .leader : .unknown,
-                                               health: .unreachable(since: now, reason: "cannot resolve \(member.name).etcd"))
+                                               presence: .unreachable(since: now, reason: "cannot resolve \(member.name).etcd"))
             if member.role == .leader { state.members[other].term = member.term }
         }
     }
@@ -36,7 +36,7 @@ extension Sample {
     /// Status is refused; that somebody leads shows in how.
     static func refuse(_ state: inout ClusterState) {
         state.members = state.members.map { old in
-            var member = MemberState(id: old.id, name: old.name, endpoint: old.endpoint, health: .up)
+            var member = MemberState(id: old.id, name: old.name, endpoint: old.endpoint, presence: .up)
             member.refusal = "etcdserver: permission denied"
             member.hearsLeader = true
             return member
@@ -51,7 +51,7 @@ extension Sample {
         session.tell(.events(events))
         polled(&session) { state, now in
             for index in 0..<2 {
-                state.members[index].health = .down(since: now, reason: "connection refused")
+                state.members[index].presence = .down(since: now, reason: "connection refused")
                 state.members[index].role = .unknown
             }
             state.members[2].role = .unknown
@@ -83,7 +83,7 @@ extension Sample {
         #expect(session.model.problems.map(\.cause) == ["n2 and n3 cannot be reached from here (cannot resolve n2.etcd). A majority works, since a leader is in office."])
         #expect(session.model.quorumFacts().holds)
         #expect(session.model.elections.pending == nil)
-        let now = session.model.now.microseconds
+        let now = session.model.now
         #expect(session.model.elections.lanes.map { $0.state(at: now) } == [.follower, .unknown, .leader])
         session.press(KeyPress(":"))
         session.type("lead n3")
@@ -103,7 +103,7 @@ extension Sample {
         #expect(session.screen.contains("No leader: n1 has none. Writes and linearizable reads wait."))
         #expect(!session.model.quorumFacts().holds)
         // Nobody answers any more: then nothing is known.
-        Sample.polled(&session) { state, now in state.members[0].health = .unreachable(since: now, reason: "no answer") }
+        Sample.polled(&session) { state, now in state.members[0].presence = .unreachable(since: now, reason: "no answer") }
         #expect(session.screen.contains("leader not known") && !session.model.problems.contains { $0.cause.contains("No leader") })
         #expect(session.model.quorumFacts().isOpen)
     }
@@ -116,6 +116,23 @@ extension Sample {
         #expect(session.screen.contains("3/3") && session.screen.contains("│ answers "))
     }
 
+    @Test func aMajorityThatIsPausedIsNotCalledDown() {
+        var cluster = Scene.play(.majorityLost, Self.wide).model.cluster
+        cluster.kind = .playground
+        var knowledge = ClusterKnowledge()
+        let start = cluster.members[0].presence.since ?? .epoch
+        var before = cluster
+        for index in 0..<3 {
+            before.members[index].presence = .up
+            before.members[index].role = index == 2 ? .leader : .follower
+            before.members[index].hearsLeader = true
+        }
+        knowledge.apply(.published(.cluster(before)), at: start.earlier(by: .seconds(1)))
+        for index in 0..<2 { cluster.members[index].presence = .paused(since: start) }
+        knowledge.apply(.published(.cluster(cluster)), at: start.later(by: .seconds(3)))
+        #expect(knowledge.elections.pending?.causeText == "majority lost: n1 n2 missing")
+    }
+
     @Test func theLastMemberLeadsNobody() throws {
         var session = Scene.play(.majorityLost, Self.wide)
         session.press("t")
@@ -123,14 +140,14 @@ extension Sample {
         #expect(row.contains("48,230") && row.contains("12.4 MB"), "its figures are known: \(row)")
         #expect(session.screen.contains("No quorum: 1 of 3 voters works. 2 are needed: writes wait for n1 or n2."))
         let elections = session.model.elections
-        let now = session.model.now.microseconds
+        let now = session.model.now
         #expect(elections.lanes[2].state(at: now) == .noLeader)
-        #expect(!elections.hasHeartbeat(from: now - 5_000_000, to: now - 4_000_000))
+        #expect(!elections.hasHeartbeat(from: now.earlier(by: .seconds(5)), to: now.earlier(by: .seconds(4))))
         #expect(elections.pending?.causeText == "majority lost: n1 n2 down")
         // One comes back, minutes later: the reason is the same.
         session.wait(120_000)
         var state = session.model.cluster
-        (state.members[0].health, state.members[0].role, state.members[0].term) = (.up, .follower, 13)
+        (state.members[0].presence, state.members[0].role, state.members[0].term) = (.up, .follower, 13)
         (state.members[2].role, state.members[2].hearsLeader, state.members[2].term) = (.leader, true, 13)
         session.tell(.events([ClusterEvent(id: 90, at: session.model.now, kind: .memberUp(member: "n1", afterMilliseconds: 130_000)),
                               ClusterEvent(id: 91, at: session.model.now.advanced(byMilliseconds: 900), kind: .elected(leader: "n3", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: 131_000, toleranceMilliseconds: 250))]))
@@ -170,7 +187,7 @@ extension Sample {
 
     private static func isHeard(_ quiet: Int64, isConnected: Bool = true) -> (inout ClusterState, Moment) -> Void {
         { state, now in
-            state.members[0].health = .unreachable(since: now, reason: "no answer within 1 s")
+            state.members[0].presence = .unreachable(since: now, reason: "no answer within 1 s")
             state.members[0].role = .unknown
             state.members[2].peers = [PeerContact(id: Sample.id(0), isConnected: isConnected, quietMilliseconds: quiet, at: now.advanced(byMilliseconds: 12_000))]
         }
@@ -218,7 +235,7 @@ extension Sample {
     @Test func pausedNodesDoNotWork() {
         var session = Session(Self.wide)
         var state = session.model.cluster
-        for index in 1..<3 { state.members[index].health = .paused(since: session.model.now) }
+        for index in 1..<3 { state.members[index].presence = .paused(since: session.model.now) }
         session.tell(.cluster(state))
         #expect(session.screen.contains("●‖‖ 1/3") && session.screen.contains("no leader"))
         #expect(session.model.problems.first?.cause == "No quorum: 1 of 3 voters works. 2 are needed: writes wait for n2 or n3.")

@@ -122,7 +122,7 @@ import Testing
         var session = Self.open(kind: .playground)
         Self.report(leftMilliseconds: [500, nil], to: &session)
         var state = session.model.cluster
-        state.members[0].health = .paused(since: session.model.now)
+        state.members[0].presence = .paused(since: session.model.now)
         session.tell(.cluster(state))
         let timer = try #require(session.screen.firstMatch(of: #/paused +━[━╸─]+/#)).0
         session.wait(2_000)

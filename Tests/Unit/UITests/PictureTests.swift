@@ -67,7 +67,7 @@ import Testing
         _ = program.begin(.put, ScriptedProgram.putRequest("/a"))
         nodes.now = now
         var cluster = session.model.cluster
-        cluster.members[2].health = .isolated(since: Moment(microseconds: now - 4_000_000))
+        cluster.members[2].presence = .isolated(since: Moment(microseconds: now - 4_000_000))
         session.tell(.cluster(cluster))
         session.tell(ClientScript.news(of: nodes))
         #expect(session.screen.contains("Its entries 412 and 413"), "\(session.screen)")
@@ -103,7 +103,7 @@ import Testing
     @Test func aReplayVisitsEveryStepWithoutAClock() throws {
         var session = Self.session(until: FrameScript.replaced)
         session.press(KeyPress("p"))
-        var moments: [Int64] = []
+        var moments: [Moment] = []
         var steps: Set<Int?> = []
         while session.model.isAnimated, moments.count < 2_000 {
             moments.append(session.model.electionsScreen.picture.at)
@@ -166,7 +166,7 @@ import Testing
         var script = story.script
         script.fault(1_200_000, .kill(FrameScript.id(3)))
         script.cluster(1_200_000) { [start = session.model.now] in
-            $0.members[2].health = .down(since: start.advanced(byMilliseconds: 1_200), reason: "killed")
+            $0.members[2].presence = .down(since: start.advanced(byMilliseconds: 1_200), reason: "killed")
         }
         script.play(to: &session, until: 1_300_000)
         session.type("4ee")
@@ -216,14 +216,16 @@ import Testing
     }
 
     @Test func framesAreBoundedAndElectionsKeepTheirs() throws {
-        var history = Self.session(until: FrameScript.replaced).model.elections
+        var knowledge = ClusterKnowledge()
+        knowledge.elections = Self.session(until: FrameScript.replaced).model.elections
+        var history: ElectionHistory { knowledge.elections }
         let election = try #require(history.elections.last)
         let before = election.steps.map { history.picture(at: $0.at).nodes.map(\.frame?.atMicroseconds) }
         var frame = try #require(history.picture(at: history.clock).nodes[0].frame)
-        frame.atMicroseconds = history.clock
+        frame.atMicroseconds = history.clock.microseconds
         for _ in 0..<3 * FrameHistory.frameLimit {
             frame.atMicroseconds += 250_000
-            history.heard([frame])
+            knowledge.apply(.published(.frames([frame])), at: frame.at)
         }
         #expect(history.frames.tracks.values.allSatisfy { $0.count <= FrameHistory.frameLimit })
         #expect(election.steps.map { history.picture(at: $0.at).nodes.map(\.frame?.atMicroseconds) } == before)

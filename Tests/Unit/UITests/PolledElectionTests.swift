@@ -22,7 +22,7 @@ import Testing
             toleranceMilliseconds: 50)
         session.tell(.events([ClusterEvent(id: 51, at: session.model.now, kind: elected)]))
         let election = try #require(session.model.elections.elections.last)
-        #expect(election.cause == .fault("pause n3", by: "you") && election.lostAt == start.microseconds)
+        #expect(election.cause == .fault("pause n3", by: "you") && election.lostAt == start)
         #expect(election.record.noLeader?.text == "1,150 to 1,200 ms")
         #expect(election.record.outage?.text == "1,340 to 1,440 ms")
     }
@@ -45,12 +45,13 @@ import Testing
 
     @Test func aLeaderThatComesBackGetsNoSecondCrown() {
         var lane = NodeLane(member: 1, name: "n1")
-        lane.setRole(.follower, at: 0)
-        lane.setRole(.leader, at: 2)
-        lane.setHealth(.cutOff, at: 4)
-        lane.setHealth(.starting, at: 7)
+        lane.setRole(.follower, at: Moment(microseconds: 0))
+        lane.setRole(.leader, at: Moment(microseconds: 2))
+        lane.take(.isolated(since: Moment(microseconds: 4)), at: Moment(microseconds: 4))
+        lane.take(.up, at: Moment(microseconds: 7))
         var canvas = Canvas(size: Size(columns: 10, rows: 1))
-        canvas.lane(lane, TimeAxis(column: 0, columns: 10, start: 0, microsecondsPerColumn: 1), 0, until: 10)
+        let axis = TimeAxis(column: 0, columns: 10, start: .epoch, perColumn: .microseconds(1))
+        canvas.lane(lane, axis, 0, until: Moment(microseconds: 10))
         #expect(canvas.grid.lines == ["──♛━≠≠≠━━━"])
     }
 

@@ -83,10 +83,10 @@ import Testing
 
     @Test func nobodyIsDefragmentedWhileAnotherMemberIsAway() {
         let healthy = Self.cluster()
-        let states: [MemberState.Health] = [.down(since: Self.start, reason: "connection refused"), .paused(since: Self.start), .isolated(since: Self.start), .starting]
+        let states: [Presence] = [.down(since: Self.start, reason: "connection refused"), .paused(since: Self.start), .isolated(since: Self.start), .starting]
         for away in states {
             var cluster = healthy
-            cluster.members[1].health = away
+            cluster.members[1].presence = away
             var procedure = Self.freeing()
             _ = procedure.next(cluster, at: Self.start)
             Self.done(&procedure)
@@ -101,7 +101,7 @@ import Testing
     /// Behind a port-forward the others may well work: that is for the person to say.
     @Test func whatCannotBeSeenIsAskedAbout() {
         var cluster = Self.cluster()
-        for index in 1...2 { cluster.members[index].health = .unreachable(since: Self.start, reason: "no answer within 1 s") }
+        for index in 1...2 { cluster.members[index].presence = .unreachable(since: Self.start, reason: "no answer within 1 s") }
         var procedure = Self.freeing()
         _ = procedure.next(cluster, at: Self.start)
         Self.done(&procedure)
@@ -149,7 +149,7 @@ import Testing
     @Test func aDeadMemberIsReplaced() throws {
         var cluster = Self.cluster()
         let new = NewMember(name: "n1", peerURLs: ["http://10.0.0.1:2380"], isLearner: true)
-        cluster.members[0].health = .down(since: Self.start, reason: "connection refused")
+        cluster.members[0].presence = .down(since: Self.start, reason: "connection refused")
         var procedure = Procedure(title: "Replace n1", [.remove(Sample.id(0)), .add(new), .start(new), .promote(new)])
         #expect(procedure.next(cluster, at: Self.start) == .remove(Sample.id(0)), "first: it counts for the quorum")
         cluster.members.removeFirst()
@@ -161,7 +161,7 @@ import Testing
         Self.done(&procedure, "abc")
         #expect(procedure.next(cluster, at: Self.start) == nil && procedure.holdup?.reason == "n1 has not reported yet")
         cluster.members[2].clientURLs = ["http://10.0.0.1:2379"]
-        cluster.members[2].health = .up
+        cluster.members[2].presence = .up
         cluster.members[2].applied = 9_000
         #expect(procedure.next(cluster, at: Self.start) == nil && procedure.holdup?.reason == "n1 is catching up")
         cluster.members[2].applied = 48_000

@@ -163,7 +163,8 @@ import Testing
         session.tell(.playback(Playback(events: events[...], until: script.moment(60_000_000))))
         #expect(session.model.now == script.moment(60_000_000))
         #expect(session.model.rates.perSecond.count == 59 || session.model.rates.perSecond.count == 60)
-        #expect(session.model.elections.marks.map(\.at) == [21_031_000, 34_000_000, 44_090_000, 52_000_000].map { Self.start.microseconds + $0 })
+        let marks: [Int64] = [21_031_000, 34_000_000, 44_090_000, 52_000_000]
+        #expect(session.model.elections.marks.map(\.at) == marks.map { Self.start.later(by: .microseconds($0)) })
     }
 
     @Test func nothingIsChangedInARecording() throws {

@@ -79,7 +79,7 @@ enum Scene: String, CaseIterable {
             s.press(KeyPress("4"))
             s.wait(3_000)
             var state = s.model.cluster
-            state.members[2].health = .down(since: s.model.now, reason: "connection refused")
+            state.members[2].presence = .down(since: s.model.now, reason: "connection refused")
             state.members[2].role = .unknown
             s.tell(.events([ClusterEvent(id: 50, at: s.model.now, kind: .memberDown(member: "n3", reason: "connection refused", byYou: false, wasLeader: true))]))
             s.tell(.cluster(state))

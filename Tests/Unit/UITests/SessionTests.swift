@@ -400,11 +400,11 @@ import Testing
         #expect(session.userCommands.count == 5)
         for (command, isExpected) in zip(session.userCommands, expected) { #expect(isExpected(command), "\(command)") }
         var state = session.model.cluster
-        state.members[0].health = .paused(since: session.model.now)
+        state.members[0].presence = .paused(since: session.model.now)
         session.tell(.cluster(state))
         session.press(KeyPress("P"))
         #expect({ if case .healFault(_, .pause(id))? = session.commands.last { true } else { false } }())
-        state.members[0].health = .down(since: session.model.now, reason: "killed")
+        state.members[0].presence = .down(since: session.model.now, reason: "killed")
         session.tell(.cluster(state))
         session.press(KeyPress("K"))
         #expect(session.screen.contains("n1 is down: R restarts it"))

@@ -55,6 +55,14 @@ import Testing
         #expect(leaders == [false, true] && !takeover.hasExpired && takeover.gap == .zero)
     }
 
+    /// The statistics do not show an expiry that no watch has passed on.
+    @Test mutating func theNextInAQueueIsInferredWhileOnlyALeaseIsOverdue() {
+        begin(keys: ["/db/a", "/db/b"])
+        #expect(book.locks.records.map(\.basis) == [Basis(.clientStatistics, isBeginningSeen: true)])
+        run(seconds: 13, renewing: [1])
+        #expect(book.locks.records.map(\.basis.isInferred) == [true] && book.locks.takeovers.isEmpty)
+    }
+
     @Test mutating func aLockAroundShortWorkHasNoTakeovers() {
         begin(keys: [])
         for turn in 0..<10 {

@@ -58,12 +58,12 @@ enum ToggleScenes {
         var cluster = session.model.cluster
         let member = session.model.console.member
         switch entry.name {
-        case "pause-node", "pause-leader": cluster.members[member].health = .paused(since: now)
-        case "isolate-node", "cut-off-leader": cluster.members[member].health = .isolated(since: now)
+        case "pause-node", "pause-leader": cluster.members[member].presence = .paused(since: now)
+        case "isolate-node", "cut-off-leader": cluster.members[member].presence = .isolated(since: now)
         case "cut":
             let ends = ChaosScreen.seen(in: session.model).chaosTarget
             guard let peer = ends?.peer, let node = ends?.node else {
-                cluster.members[member].health = .isolated(since: now)
+                cluster.members[member].presence = .isolated(since: now)
                 break
             }
             return session.tell(.faults([ActiveFault(id: 1, fault: .cut(from: node.id, to: peer.id), since: now)]))

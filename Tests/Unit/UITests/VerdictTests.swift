@@ -25,49 +25,80 @@ import Testing
         var description: String { "\(connection), \(report), \(contact), others \(others)" }
     }
 
+    /// Three members that have not been asked yet.
+    private static var members: [MemberState] {
+        ([1, 2, 3] as [MemberID]).map { MemberState(id: $0, name: "n\($0.rawValue)", endpoint: "") }
+    }
+
+    private static func verdict(_ members: [MemberState]) -> ClusterVerdict {
+        ClusterState(name: "c", kind: .attached, members: members).verdict(at: now)
+    }
+
     private static func verdict(_ item: Case) -> ClusterVerdict {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
+        var members = members
+        let silence = Presence.unreachable(since: ago(5_000), reason: "no answer")
         for index in 0..<2 {
             switch item.others {
-            case .haveLeader: members[index].status = .init(role: index == 0 ? .leader : .follower, hasLeader: true, leader: 1, term: 7, at: ago(500))
-            case .lackLeader: members[index].status = .init(role: .follower, hasLeader: false, term: 7, at: ago(500))
+            case .haveLeader: members[index].report(index == 0 ? .leader : .follower, term: 7, at: ago(500))
+            case .lackLeader: members[index].report(.follower, hearsLeader: false, term: 7, at: ago(500))
             case .areSilent: break
             }
-            members[index].connection = item.others == .areSilent ? .silent(since: ago(5_000), reason: "no answer") : .answers
+            members[index].presence = item.others == .areSilent ? silence : .up
         }
         switch item.connection {
         case .pending: break
-        case .answers: members[2].connection = .answers
-        case .refused: members[2].connection = .refused(since: ago(5_000), reason: "connection refused")
-        case .silent: members[2].connection = .silent(since: ago(5_000), reason: "no answer")
+        case .answers: members[2].presence = .up
+        case .refused: members[2].presence = .down(since: ago(5_000), reason: "connection refused")
+        case .silent: members[2].presence = silence
         }
-        let status: MemberEvidence.Status? =
-            switch item.report {
-            case .leads: .init(role: .leader, hasLeader: true, leader: 3, term: 8, at: ago(500))
-            case .leadsOldTerm: .init(role: .leader, hasLeader: true, leader: 3, term: 6, at: ago(500))
-            case .follows: .init(role: .follower, hasLeader: true, leader: 1, term: 7, at: ago(500))
-            case .hasLeaderUnnamed: .init(hasLeader: true)
-            case .lacksLeader: .init(hasLeader: false, term: 9, at: ago(500))
-            case .nothing: nil
-            case .old: .init(role: .follower, hasLeader: true, leader: 1, term: 7, at: ago(60_000))
-            }
-        members[2].status = status
-        let reporter: MemberID = item.others == .haveLeader ? 1 : 2
-        func contact(_ isConnected: Bool, quiet: Int64, _ age: Int64 = 1_000) -> [MemberEvidence.Contact] {
-            [.init(reporter: reporter, PeerContact(id: 3, isConnected: isConnected, quietMilliseconds: quiet, at: ago(age)))]
+        switch item.report {
+        case .leads: members[2].report(.leader, term: 8, at: ago(500))
+        case .leadsOldTerm: members[2].report(.leader, term: 6, at: ago(500))
+        case .follows: members[2].report(.follower, term: 7, at: ago(500))
+        case .hasLeaderUnnamed: (members[2].hearsLeader, members[2].refusal) = (true, "permission denied")
+        case .lacksLeader: members[2].report(.unknown, hearsLeader: false, term: 9, at: ago(500))
+        case .nothing: break
+        case .old: members[2].report(.follower, term: 7, at: ago(60_000))
+        }
+        func contact(_ isConnected: Bool, quiet: Int64, _ age: Int64 = 1_000) {
+            let peer = PeerContact(id: 3, isConnected: isConnected, quietMilliseconds: quiet, at: ago(age))
+            members[item.others == .haveLeader ? 0 : 1].peers = [peer]
         }
         switch item.contact {
         case .missing: break
-        case .old: members[2].contacts = contact(false, quiet: 60_000, 60_000)
-        case .receives: members[2].contacts = contact(true, quiet: 0)
-        case .briefPause: members[2].contacts = contact(true, quiet: 900)
-        case .quiet: members[2].contacts = contact(true, quiet: 30_000)
-        case .quietAndDisconnected: members[2].contacts = contact(false, quiet: 30_000)
+        case .old: contact(false, quiet: 60_000, 60_000)
+        case .receives: contact(true, quiet: 0)
+        case .briefPause: contact(true, quiet: 900)
+        case .quiet: contact(true, quiet: 30_000)
+        case .quietAndDisconnected: contact(false, quiet: 30_000)
         }
-        return ClusterVerdict(ClusterEvidence(members), at: now)
+        return verdict(members)
     }
 
     // MARK: The table
+
+    /// What shows a state.
+    private enum Ground {
+        /// The calls from this machine, which have no response, or no report.
+        case calls
+        /// The member does not respond, and the others' metrics suggest why.
+        case peersOnAbsence
+        /// The member states it. Status does not say since when.
+        case ownReport
+        /// The member responds, and the others contradict it. Nothing says since when.
+        case peersOnReport
+
+        func basis(_ item: Case) -> Basis {
+            // An absence has a beginning only after a response.
+            let hasResponded = item.report != .nothing
+            return switch self {
+            case .calls: Basis(.probe, isInferred: false, isBeginningSeen: hasResponded)
+            case .peersOnAbsence: Basis(.peers, isInferred: true, isBeginningSeen: hasResponded)
+            case .ownReport: Basis(.probe, isInferred: false, isBeginningSeen: false)
+            case .peersOnReport: Basis(.peers, isInferred: true, isBeginningSeen: false)
+            }
+        }
+    }
 
     /// The first row that matches counts. nil matches everything.
     private struct Row {
@@ -75,7 +106,10 @@ import Testing
         var reports: [Report]?
         var contacts: [Contact]?
         var others: Others?
-        var state: MemberVerdict.State
+        var state: MemberCondition
+        var by: Ground
+        /// `state` is then only its standing.
+        var isStopping = false
 
         func matches(_ item: Case) -> Bool {
             connection.map { $0 == item.connection } ?? true && reports.map { $0.contains(item.report) } ?? true && contacts.map { $0.contains(item.contact) } ?? true
@@ -83,37 +117,65 @@ import Testing
         }
     }
 
+    private static let sampled: [Report] = [.leads, .leadsOldTerm, .follows, .lacksLeader, .old]
+    private static let connected: [Contact] = [.receives, .briefPause, .quiet]
+
     private static let table: [Row] = [
-        Row(connection: .pending, state: .starting),
-        Row(connection: .refused, state: .down),
+        Row(connection: .pending, state: .starting, by: .calls),
+        // It has just closed its port, and a peer is still connected to it.
+        Row(
+            connection: .refused, reports: sampled, contacts: connected, others: .haveLeader, state: .down,
+            by: .peersOnAbsence, isStopping: true),
+        Row(
+            connection: .refused, reports: sampled, contacts: connected, others: .lackLeader, state: .down,
+            by: .peersOnAbsence, isStopping: true),
+        Row(connection: .refused, state: .down, by: .calls),
         // Nothing comes from here: the others decide.
-        Row(connection: .silent, contacts: [.receives], others: .haveLeader, state: .unreachable),
-        Row(connection: .silent, contacts: [.receives], others: .lackLeader, state: .unreachable),
-        Row(connection: .silent, contacts: [.quiet], others: .haveLeader, state: .hung),
-        Row(connection: .silent, contacts: [.quiet], others: .lackLeader, state: .hung),
-        Row(connection: .silent, contacts: [.quietAndDisconnected], others: .haveLeader, state: .down),
-        Row(connection: .silent, contacts: [.quietAndDisconnected], others: .lackLeader, state: .down),
-        Row(connection: .silent, state: .unknown),
-        // It answers, and says nothing.
-        Row(connection: .answers, reports: [.nothing], state: .starting),
+        Row(connection: .silent, contacts: [.receives], others: .haveLeader, state: .unreachable, by: .peersOnAbsence),
+        Row(connection: .silent, contacts: [.receives], others: .lackLeader, state: .unreachable, by: .peersOnAbsence),
+        Row(connection: .silent, contacts: [.quiet], others: .haveLeader, state: .hung, by: .peersOnAbsence),
+        Row(connection: .silent, contacts: [.quiet], others: .lackLeader, state: .hung, by: .peersOnAbsence),
+        Row(
+            connection: .silent, contacts: [.quietAndDisconnected], others: .haveLeader,
+            state: .down, by: .peersOnAbsence),
+        Row(
+            connection: .silent, contacts: [.quietAndDisconnected], others: .lackLeader,
+            state: .down, by: .peersOnAbsence),
+        Row(connection: .silent, state: .unknown, by: .calls),
         // Its last answer is old: the same as silence.
-        Row(connection: .answers, reports: [.old], contacts: [.receives], others: .haveLeader, state: .unreachable),
-        Row(connection: .answers, reports: [.old], contacts: [.receives], others: .lackLeader, state: .unreachable),
-        Row(connection: .answers, reports: [.old], contacts: [.quiet], others: .haveLeader, state: .hung),
-        Row(connection: .answers, reports: [.old], contacts: [.quiet], others: .lackLeader, state: .hung),
-        Row(connection: .answers, reports: [.old], contacts: [.quietAndDisconnected], others: .haveLeader, state: .down),
-        Row(connection: .answers, reports: [.old], contacts: [.quietAndDisconnected], others: .lackLeader, state: .down),
-        Row(connection: .answers, reports: [.old], state: .unknown),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.receives], others: .haveLeader,
+            state: .unreachable, by: .peersOnAbsence),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.receives], others: .lackLeader,
+            state: .unreachable, by: .peersOnAbsence),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.quiet], others: .haveLeader,
+            state: .hung, by: .peersOnAbsence),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.quiet], others: .lackLeader,
+            state: .hung, by: .peersOnAbsence),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.quietAndDisconnected], others: .haveLeader,
+            state: .down, by: .peersOnAbsence),
+        Row(
+            connection: .answers, reports: [.old], contacts: [.quietAndDisconnected], others: .lackLeader,
+            state: .down, by: .peersOnAbsence),
+        Row(connection: .answers, reports: [.old], state: .unknown, by: .calls),
         // A newer term wins.
-        Row(connection: .answers, reports: [.leads], state: .leader),
-        Row(connection: .answers, reports: [.leadsOldTerm], others: .haveLeader, state: .cutOff),
-        Row(connection: .answers, reports: [.leadsOldTerm], state: .leader),
-        Row(connection: .answers, reports: [.lacksLeader], others: .haveLeader, state: .cutOff),
-        Row(connection: .answers, reports: [.lacksLeader], state: .noLeader),
+        Row(connection: .answers, reports: [.leads], state: .leader, by: .ownReport),
+        Row(connection: .answers, reports: [.leadsOldTerm], others: .haveLeader, state: .cutOff, by: .peersOnReport),
+        Row(connection: .answers, reports: [.leadsOldTerm], state: .leader, by: .ownReport),
+        Row(connection: .answers, reports: [.lacksLeader], others: .haveLeader, state: .cutOff, by: .peersOnReport),
+        Row(connection: .answers, reports: [.lacksLeader], state: .noLeader, by: .ownReport),
         // Heartbeats reach it, and its answers do not reach the leader.
-        Row(connection: .answers, contacts: [.quiet, .quietAndDisconnected], others: .haveLeader, state: .cutOff),
-        Row(connection: .answers, reports: [.follows], state: .follower),
-        Row(connection: .answers, reports: [.hasLeaderUnnamed], state: .answers),
+        Row(
+            connection: .answers, contacts: [.quiet, .quietAndDisconnected], others: .haveLeader,
+            state: .cutOff, by: .peersOnReport),
+        // It answers, and says nothing.
+        Row(connection: .answers, reports: [.nothing], state: .starting, by: .calls),
+        Row(connection: .answers, reports: [.follows], state: .follower, by: .ownReport),
+        Row(connection: .answers, reports: [.hasLeaderUnnamed], state: .answers, by: .ownReport),
     ]
 
     @Test func everyCombinationIsInTheTable() throws {
@@ -124,7 +186,10 @@ import Testing
                     for others in Others.allCases {
                         let item = Case(connection: connection, report: report, contact: contact, others: others)
                         let row = try #require(Self.table.first { $0.matches(item) }, "\(item)")
-                        #expect(Self.verdict(item).members[2].state == row.state, "\(item)")
+                        let found = Self.verdict(item).members[2]
+                        #expect(found.standing == row.state, "\(item)")
+                        #expect(found.state == (row.isStopping ? .stopping : row.state), "\(item)")
+                        #expect(found.basis == row.by.basis(item), "\(item)")
                         count += 1
                     }
                 }
@@ -136,43 +201,47 @@ import Testing
     // MARK: The leader
 
     @Test func aLeaderWithAClosedPortLeadsWhileItsFollowersSaySo() {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
-        members[0].connection = .refused(since: Self.now, reason: "connection refused")
+        var members = Self.members
+        members[0].presence = .down(since: Self.now, reason: "connection refused")
+        // The followers name it.
+        (members[0].role, members[0].term) = (.leader, 7)
         for index in 1..<3 {
-            members[index].connection = .answers
-            members[index].status = .init(role: .follower, hasLeader: true, leader: 1, term: 7)
+            members[index].presence = .up
+            members[index].report(.follower, term: 7, at: Self.now)
         }
-        #expect(ClusterVerdict(ClusterEvidence(members), at: Self.now).leadership == .member(1))
-        for index in 1..<3 { members[index].status?.hasLeader = false }
-        #expect(ClusterVerdict(ClusterEvidence(members), at: Self.now).leadership == .none(reportedBy: ["n2", "n3"]))
+        #expect(Self.verdict(members).leadership == .member(1))
+        for index in 1..<3 { members[index].hearsLeader = false }
+        #expect(Self.verdict(members).leadership == .none(reportedBy: ["n2", "n3"]))
     }
 
     // MARK: The moment of the failure
 
     /// The leader and the third member stopped 3 s ago. Their last answers are from before that.
     @Test func membersThatFellSilentDoNotVouchForALeader() {
-        var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
+        var members = Self.members
         for index in 0..<3 {
-            members[index].connection = .answers
-            members[index].status = .init(role: .follower, hasLeader: index > 0, term: 7, at: Self.ago(index > 0 ? 3_000 : 100))
+            members[index].presence = .up
+            members[index].report(.follower, hearsLeader: index > 0, term: 7, at: Self.ago(index > 0 ? 3_000 : 100))
         }
-        let verdict = ClusterVerdict(ClusterEvidence(members), at: Self.now)
+        let verdict = Self.verdict(members)
         #expect(verdict.leadership == .none(reportedBy: ["n1"]) && verdict[1]?.state == .noLeader)
     }
 
     /// The leader's metrics were read before the member stopped, and after. The data that came between the two may be older than its end.
     @Test func dataFromBeforeTheSilenceProveNothing() {
-        func state(comparedWith: Int64) -> MemberVerdict.State? {
-            var members = (1...3 as ClosedRange<UInt64>).map { MemberEvidence(id: MemberID($0), name: "n\($0)") }
+        func state(comparedWith: Int64) -> MemberCondition? {
+            var members = Self.members
             for index in 0..<2 {
-                members[index].connection = .answers
-                members[index].status = .init(role: index == 0 ? .leader : .follower, hasLeader: true, leader: 1, term: 7, at: Self.now)
+                members[index].presence = .up
+                members[index].report(index == 0 ? .leader : .follower, term: 7, at: Self.now)
             }
-            members[2].connection = .silent(since: Self.ago(5_000), reason: "no answer")
-            members[2].contacts = [
-                .init(reporter: 1, PeerContact(id: 3, isConnected: true, quietMilliseconds: 0, comparedWith: Self.ago(comparedWith), at: Self.ago(100)))
+            members[2].presence = .unreachable(since: Self.ago(5_000), reason: "no answer")
+            members[0].peers = [
+                PeerContact(
+                    id: 3, isConnected: true, quietMilliseconds: 0, comparedWith: Self.ago(comparedWith),
+                    at: Self.ago(100))
             ]
-            return ClusterVerdict(ClusterEvidence(members), at: Self.now)[3]?.state
+            return Self.verdict(members)[3]?.state
         }
         #expect(state(comparedWith: 6_000) == .unknown)
         #expect(state(comparedWith: 4_000) == .unreachable)
@@ -225,5 +294,12 @@ import Testing
         #expect(together([.cut(from: 1, to: 2)]) == 5, "3 can lead both")
         #expect(together([.cut(from: 1, to: 2), .isolate(3), .pause(4), .kill(5)]) == 1)
         #expect(together([.disk(1, .stuck), .disk(2, .slow(milliseconds: 20)), .clock(3, .jump(milliseconds: 9))]) == 4)
+    }
+}
+
+extension MemberState {
+    /// Takes a response to Status.
+    fileprivate mutating func report(_ role: Role, hearsLeader: Bool = true, term: Term, at: Moment) {
+        (self.role, self.hearsLeader, self.term, sampledAt) = (role, hearsLeader, term, at)
     }
 }

@@ -106,7 +106,7 @@ struct AlertsReport {
         _ timer: inout AlertTimer, totals: inout [MemberID: StallTotals]
     ) -> (ClusterState, ProcessSignal?) {
         let span = flags.span?.nanoseconds ?? AlertsReport.standardNanoseconds
-        let limit = flags.span?.nanoseconds ?? OneTimeCheck.limitMilliseconds * 1_000_000
+        let limit = flags.span?.nanoseconds ?? OneTimeCheck.limit.nanoseconds
         var cluster = opened.cluster
         var start = Clock.monotonicNanoseconds()
         var hasAnswered = false

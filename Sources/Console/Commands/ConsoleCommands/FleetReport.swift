@@ -80,7 +80,7 @@ struct FleetReport {
     /// Returns when each cluster has its `health`, or at the limit.
     private func poll() throws -> [NamedCluster] {
         let signals = SignalInbox.install()
-        let monitor = NamedClusterMonitor(lookMilliseconds: OneTimeCheck.limitMilliseconds)
+        let monitor = NamedClusterMonitor(lookMilliseconds: OneTimeCheck.limit.milliseconds)
         let end = Clock.monotonicNanoseconds() + FleetReport.limitNanoseconds
         var clusters: [NamedCluster]?
         monitor.watch(true)

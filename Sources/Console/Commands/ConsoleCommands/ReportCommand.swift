@@ -72,7 +72,7 @@ package struct ReportCommand: ParsableCommand {
             guard ConnectionOptions.isTunnel(text) else { return [try LogFlags.source(text)] }
             return try ConnectionOptions(endpoints: [text]).logsBehindTunnel(follows: false)
         }
-        let page = LogReport(try blocking { await LogArchive.digests(of: sources) }, zone: Clock.timeZone)
+        let page = LogReport(blocking { await LogArchive.digests(of: sources) }, zone: Clock.timeZone)
         if json {
             try Say.json(page.document)
         } else if list, !page.lines.isEmpty {

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckCommandKit
 import QuarterdeckConnections
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground

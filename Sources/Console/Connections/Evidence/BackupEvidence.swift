@@ -74,7 +74,7 @@ extension Observer {
     @discardableResult
     mutating func chooseBackup() -> Bool {
         switch evidence.backups.choose(directory, at: now) {
-        case .decided(let state): tracker.setBackup(state)
+        case .decided(let state): knowledge.cluster.backup = state
         case .open(nil): break
         case .open(let probe?):
             schedule.send(probe)

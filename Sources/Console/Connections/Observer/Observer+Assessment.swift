@@ -16,20 +16,26 @@ extension Observer {
 
     mutating func assess() {
         assessedAt = now
-        history.receive(.cluster(tracker.state), at: now)
+        history.receive(.cluster(knowledge.cluster), at: now)
         trouble.follow(history, at: now)
         if isUserAtWork { trouble.excuse(since: now, at: now) }
         if options.polling.isContinuous { recordProblems() }
         assessment = isSlowed ? Assessment() : Assessment(history, options.thresholds, trouble: trouble, at: now)
-        tracker.setMetricAlerts(assessment.alerts)
-        for member in tracker.state.members { tracker.setFsyncs(history.fsyncs(of: member.id, at: now), of: member.id) }
+        knowledge.cluster.metricAlerts = assessment.alerts
+        for member in knowledge.cluster.members {
+            let recent = history.fsyncs(of: member.id, at: now)
+            knowledge.change(member.id) {
+                $0.fsyncMicroseconds = recent?.quantile(0.99)
+                $0.isFsyncBound = recent?.isRough == true ? true : nil
+            }
+        }
     }
 
     private var isUserAtWork: Bool { isSlowed || evidence.excusedUntil.contains { $1 > now && isMember($0) } }
 
     mutating func recordProblems() {
         let isStale: Bool = resumedAt.map { (0..<Self.resumeMilliseconds).contains(now - $0) } ?? false
-        guard tracker.state.kind == .attached, !isUserAtWork, !isStale else { return }
+        guard knowledge.cluster.kind == .attached, !isUserAtWork, !isStale else { return }
         trouble.take(cluster.problems(at: now), isConfirmed: !options.polling.isContinuous, at: now)
     }
 

@@ -46,27 +46,27 @@ extension Observer {
         contact.blocked.insert(endpoint)
         for member in directory.members
         where member.advertises(endpoint) || directory.lastEndpoints[member.id] == endpoint {
-            tracker.sawProcess(of: member.id, at: now)
+            apply(.liveness(member.id))
         }
         updateConnection()
     }
 
-    /// Reports an endpoint's status to the tracker: for the member that responds there, and for those that should.
+    /// Reports an endpoint's status to the knowledge: for the member that responds there, and for those that should.
     private mutating func reportEndpoint(at endpoint: Endpoint) {
         guard let probed = directory[endpoint] else { return }
         if let id = probed.member, directory.lastEndpoints[id] == endpoint {
             contact.notListening.remove(id)
-            tracker.setEndpoint(endpoint.shown, of: id)
+            knowledge.change(id) { $0.endpoint = endpoint.shown }
             if probed.isProxy {
-                tracker.refused(id, reason: MemberState.proxyRefusal, hasLeader: probed.status?.leader != 0, at: now)
+                apply(.refusal(id, reason: MemberState.proxyRefusal, hasLeader: probed.status?.leader != 0))
             } else if let status = probed.status {
-                tracker.receive(ClusterTracker.StatusResponse(status), sentAt: probed.sentAt, at: now)
-                if options.nodes.isEmpty { tracker.setServerVersion("etcd \(status.version)") }
+                apply(.status(StatusResponse(status), sentAt: probed.sentAt))
+                if options.nodes.isEmpty { knowledge.cluster.serverVersion = "etcd \(status.version)" }
             } else if let refusal = probed.response.refusal {
                 if let report = refusal.consensus {
-                    tracker.refused(report, reason: refusal.reason, sentAt: probed.sentAt ?? now, at: now)
+                    apply(.refusedConsensus(report, reason: refusal.reason, sentAt: probed.sentAt ?? now))
                 } else {
-                    tracker.refused(id, reason: refusal.reason, hasLeader: refusal.hasLeader, at: now)
+                    apply(.refusal(id, reason: refusal.reason, hasLeader: refusal.hasLeader))
                 }
             }
             reportAlarms()
@@ -80,11 +80,12 @@ extension Observer {
     mutating func reportAbsence(of member: KnownMember) {
         guard let (silence, isProof) = directory.absence(of: member) else { return }
         // Another cluster's stream may have the same member ID.
-        if silence == .otherCluster { tracker.streamEnded(member.id, at: now) }
+        if silence == .otherCluster { apply(.streamEnded(member.id, isUnsupported: false)) }
         // Only continuous polling retries soon, and with a short timeout.
         let isFinal = !options.polling.isContinuous || member.endpoints.isEmpty
         let sentAt = directory.endpoint(of: member.id).flatMap { directory[$0]?.sentAt }
-        tracker.missed(member.id, reason: silence.reason, isRefusal: isProof, isFinal: isFinal, sentAt: sentAt, at: now)
+        let probe = MissedProbe(member.id, reason: silence.reason, isRefusal: isProof, isFinal: isFinal, sentAt: sentAt)
+        apply(.noResponse(probe))
         if silence.cause == .notListening, contact.notListening.insert(member.id).inserted {
             output.lost.append(member.id)
         }
@@ -93,31 +94,33 @@ extension Observer {
     /// Reports a probe that has succeeded, and could not have without a quorum.
     mutating func reportQuorum(_ probe: Probe, at endpoint: Endpoint) {
         guard directory[endpoint]?.member != nil, let sentAt = schedule.sentAt(probe) else { return }
-        tracker.sawQuorum(since: sentAt, at: now)
+        apply(.quorum(sentAt: sentAt))
     }
 
     /// Each member lists the alarms of all. The highest applied index has the newest list.
     private mutating func reportAlarms() {
         let statuses = directory.conclusive.compactMap(\.status)
         guard let newest = statuses.map(\.raftAppliedIndex).max() else { return }
-        tracker.setAlarms(statuses.filter { $0.raftAppliedIndex == newest }.flatMap(\.alarms), at: now)
+        apply(.alarms(statuses.filter { $0.raftAppliedIndex == newest }.flatMap(\.alarms)))
     }
 
-    mutating func take(_ report: ClusterTracker.Report) {
+    mutating func take(_ report: ClusterEvidence) {
         switch report {
-        case .streamOpened(let id) where isDisplaced(id), .clock(let id, _) where isDisplaced(id): break
-        case .raft(let events): tracker.receive(.raft(events.filter { !isDisplaced($0.node) }), at: now)
+        case .streamOpened(let id) where isDisplaced(id), .clock(let id, _, _) where isDisplaced(id): break
+        case .raft(let events): apply(.raft(events.filter { !isDisplaced($0.node) }))
         case .streamOpened, .samples:
-            tracker.receive(report, at: now)
+            apply(report)
             updateConnection(hasResponse: true)
         case .streamEnded(let id, _):
-            tracker.receive(report, at: now)
+            apply(report)
             // If the member has ended, it refuses the next connection.
-            guard tracker.hasJustLostStream(id, at: now), let endpoint = directory.endpoint(of: id) else { return }
+            guard knowledge.hasJustLostStream(id, at: now), let endpoint = directory.endpoint(of: id) else { return }
             schedule.send(.status(endpoint))
-        default: tracker.receive(report, at: now)
+        default: apply(report)
         }
     }
+
+    private mutating func setLost(_ reason: String) { apply(.connection(.lost(since: now, reason: reason))) }
 
     private func isDisplaced(_ id: MemberID) -> Bool {
         directory.endpoint(of: id).flatMap { directory[$0] }?.isForeign == true
@@ -136,14 +139,14 @@ extension Observer {
             }
             let isCertain = !contact.hasResponse && !silences.contains(where: \.mayPass)
             guard isCertain || now - contact.lastResponseAt >= Contact.timeoutMilliseconds else { return }
-            guard contact.blocked.isEmpty else { return tracker.setLost(ConnectionState.blocked, at: now) }
+            guard contact.blocked.isEmpty else { return setLost(ConnectionState.blocked) }
             let each = statuses.map { "\($0.endpoint.text): \($0.silence?.reason ?? "")" }
-            return tracker.setLost(contact.hasResponse ? silences[0].reason : each.joined(separator: ", "), at: now)
+            return setLost(contact.hasResponse ? silences[0].reason : each.joined(separator: ", "))
         }
         if let reason = login.refusedPassword ?? listRefusal {
-            tracker.setRefused(reason, at: now)
+            apply(.connection(.refused(since: now, reason: reason)))
         } else if contact.hasResponse, !directory.members.isEmpty {
-            tracker.setConnected(at: now)
+            apply(.connection(.connected))
         }
     }
 
@@ -195,16 +198,15 @@ extension Observer {
         let wasListed = directory.isListed
         directory.setMembers(members)
         let rows = directory.members.map { member in
-            (member.id, member.name, directory.endpoint(of: member.id)?.shown ?? "no client URL", member.isLearner)
+            let endpoint = directory.endpoint(of: member.id)?.shown ?? "no client URL"
+            var row = ListedMember(id: member.id, name: member.name, endpoint: endpoint, isLearner: member.isLearner)
+            if let peer = member.peerURLs, let client = member.clientURLs { row.urls = (peer, client) }
+            return row
         }
-        tracker.setMembers(rows, at: wasListed ? now : nil)
-        for member in members {
-            guard let peer = member.peerURLs, let client = member.clientURLs else { continue }
-            tracker.setURLs(of: member.id, peer: peer, client: client)
-        }
+        apply(.members(rows, isChange: wasListed))
         pages.keep(members: members.map(\.id))
         // These responded before they were listed.
-        let isNew = Set(tracker.state.members.filter { $0.health == .starting }.map(\.id))
+        let isNew = Set(knowledge.cluster.members.filter { $0.presence == .starting }.map(\.id))
         for probed in directory.statuses
         where !isNew.isDisjoint(with: [probed.member, probed.expected].compactMap(\.self)) {
             reportEndpoint(at: probed.endpoint)
@@ -267,7 +269,7 @@ extension Observer {
         setMembers(members.filter { seen.insert($0.id).inserted })
         guard directory.members.isEmpty, options.polling.isContinuous else { return }
         if directory.statuses.contains(where: { $0.status?.isLearner == true }) {
-            tracker.setLost(ConnectionState.onlyLearner, at: now)
+            setLost(ConnectionState.onlyLearner)
         }
     }
 
@@ -289,7 +291,7 @@ extension Observer {
         (contact.identity, contact.listMark, contact.notListening) = (IdentityChecks(), schedule.mark, [])
         forgetCluster(contact.hasReportedHistory ? nil : reason)
         contact.hasReportedHistory = false
-        tracker.setChecks(ClusterChecks())
+        knowledge.cluster.checks = ClusterChecks()
         restartRound()
     }
 
@@ -298,13 +300,13 @@ extension Observer {
         for endpoint in directory.given {
             if let old = directory.balancers[endpoint] { directory.setOthers(old.others, behind: endpoint, at: nil) }
         }
-        tracker.forgetCluster()
-        tracker.setBackup(nil)
+        knowledge.forgetCluster()
+        knowledge.cluster.backup = nil
         pages.keep(members: [])
         setMembers(options.nodes)
         contact.hasReportedHistory = note != nil
         (evidence, contact.readRevision, rounds.isWanted) = (RoundEvidence(at: now), nil, true)
-        if let note { tracker.note(.note(note, isBad: true), at: now) }
+        if let note { apply(.event(.note(note, isBad: true))) }
     }
 }
 

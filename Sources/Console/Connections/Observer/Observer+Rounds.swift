@@ -12,7 +12,7 @@ extension Observer {
         /// Every claim is decided, or the time is over.
         case claims(withinMilliseconds: Int64)
         /// Also the state of each member is known, and an election has had time to end.
-        case verdict(withinMilliseconds: Int64 = OneTimeCheck.limitMilliseconds)
+        case verdict(withinMilliseconds: Int64 = OneTimeCheck.limit.milliseconds)
     }
 
     /// The result of an inspection.
@@ -74,7 +74,7 @@ extension Observer {
         var lostPeers: [MemberID]
 
         init(_ member: MemberState) {
-            (id, isRunning, isUp, role) = (member.id, member.health == .up, member.isUp, member.role)
+            (id, isRunning, isUp, role) = (member.id, member.presence == .up, member.isUp, member.role)
             (hearsLeader, refusal) = (member.hearsLeader, member.refusal)
             lostPeers = member.peers?.filter { $0.isConnected == false }.map(\.id) ?? []
         }
@@ -125,7 +125,7 @@ extension Observer {
     mutating func restartRound() { (rounds.current, rounds.isWanted) = (nil, true) }
 
     mutating func advanceRounds() {
-        let outline = tracker.state.members.map(Outline.init)
+        let outline = knowledge.cluster.members.map(Outline.init)
         let hasReturned = directory.conclusive.contains { $0.member.map(evidence.absent.contains) == true }
         if exchange(&rounds.outline, with: outline) != outline || hasReturned && rounds.current == nil {
             (rounds.isWanted, rounds.isCalm) = (true, false)
@@ -153,7 +153,7 @@ extension Observer {
         }
         guard let end = rounds.last?.end else { return true }
         guard schedule.hasPassed(pause.changed, since: end) else { return false }
-        let checks = tracker.state.checks ?? ClusterChecks()
+        let checks = knowledge.cluster.checks ?? ClusterChecks()
         let isFailing = checks.failures.contains { $0.topic.mayPassSoon }
         let wait = !checks.isDecided ? pause.open : isFailing ? pause.failed : options.polling.calmMilliseconds
         // Aligned with a poll, whose responses it shares.
@@ -267,7 +267,7 @@ extension Observer {
     mutating func suspendChecks() {
         evidence.forgetSuspicions()
         let list = Check.Topic.allCases.map { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: now) }
-        tracker.setChecks(ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates))
+        knowledge.cluster.checks = ClusterChecks(at: now, list: list, certificates: evidence.certificates.certificates)
     }
 
     private mutating func evaluate() {
@@ -281,9 +281,9 @@ extension Observer {
             checks.add(.progress, .unchecked, [member.id], "the member that you have added has not started yet")
         }
         if members.contains(where: { $0.endpointStatus != nil }) { login.check(members, into: &checks) }
-        let verdict = tracker.state.verdict(at: now)
+        let verdict = knowledge.cluster.verdict(at: now)
         let result = evidence.check(members, verdict, isListed: directory.isListed, options, into: &checks)
-        tracker.setChecks(members.isEmpty ? ClusterChecks() : result)
+        knowledge.cluster.checks = members.isEmpty ? ClusterChecks() : result
         rounds.isCalm = result.isDecided && result.failures.isEmpty && evidence.absent.isEmpty
         noticeRestore(result)
     }

@@ -7,7 +7,7 @@ import QuarterdeckMonitoring
 /// `apply` or the playground. A deterministic machine without clock or I/O: responses and time go in, probes and
 /// state come out. `LiveObserver` connects it to a cluster, and tests connect it to a model of one.
 ///
-/// The *poll* reads each member's Status and metrics for the `ClusterTracker`. A *round* gathers the evidence for the
+/// The *poll* reads each member's Status and metrics for the `ClusterKnowledge`. A *round* gathers the evidence for the
 /// claims, and evaluates it. Both send their probes through one `Schedule`, so that a response serves both.
 package struct Observer: Sendable {
     package enum Input: Sendable {
@@ -47,7 +47,7 @@ package struct Observer: Sendable {
         case hashes([MemberID: KeyValueHash], Revision)
 
         /// Events from streams, processes and the session.
-        case report(ClusterTracker.Report)
+        case report(ClusterEvidence)
         /// Client statistics, faults and deployments, for the assessment.
         case context(DataEvent)
     }
@@ -58,8 +58,8 @@ package struct Observer: Sendable {
         /// When `Input.time` is due. It replaces all earlier deadlines.
         package var deadline: Moment?
         package var events: [ClusterEvent] = []
-        /// The events from the members' logs, on the console's clock.
-        package var logged: [RaftEvent] = []
+        /// On the console's clock.
+        package var logged: [LogEntry] = []
         package var samples: [MetricsSample] = []
         package var reads: [MemberTiming] = []
         /// nil: it has not changed, or waits for the other responses of the same poll.
@@ -83,7 +83,7 @@ package struct Observer: Sendable {
     /// The playground with which the observer began.
     private var playground: (cluster: ClusterState, nodes: [KnownMember])
     var schedule: Schedule
-    var tracker: ClusterTracker
+    var knowledge: ClusterKnowledge
     var directory: Directory
     var login: Login
     var pages: MetricsPages
@@ -125,8 +125,8 @@ package struct Observer: Sendable {
         self.options = options
         playground = (cluster, options.nodes)
         schedule = Schedule(at: now)
-        tracker = ClusterTracker(cluster, now: now)
-        tracker.followsWrites = options.polling == .console
+        knowledge = ClusterKnowledge(cluster, at: now)
+        knowledge.followsWrites = options.polling == .console
         directory = Directory(given: given)
         login = Login(hasPassword: options.hasPassword)
         pages = MetricsPages(named: options.metricsEndpoints, given: given)
@@ -140,19 +140,22 @@ package struct Observer: Sendable {
 
     var now: Moment { schedule.now }
 
+    mutating func apply(_ evidence: ClusterEvidence) { knowledge.apply(evidence, at: now) }
+
     package mutating func handle(_ input: Input, at now: Moment) -> Output {
         schedule.now = now
         if let deadline, now - deadline >= Self.lateMilliseconds { resumedAt = now }
         take(input)
-        tracker.reviseElections()
-        history.receive(.events(tracker.pendingEvents), at: now)
+        output.events = knowledge.takeEvents()
+        history.receive(.events(output.events), at: now)
         assessIfDue()
         let waiting = requested.count
         sendDueProbes()
+        output.events += knowledge.takeEvents()
         // Only the responses of a poll are batched.
         switch input {
         case .time, .response(.status, _), .response(.page, _), .response(.processes, _), .response(.timing, _):
-            publish(isUrgent: tracker.hasEvents || requested.count < waiting)
+            publish(isUrgent: !output.events.isEmpty || requested.count < waiting)
         default: publish(isUrgent: true)
         }
         (output.probes, output.deadline) = schedule.take()
@@ -164,7 +167,7 @@ package struct Observer: Sendable {
     // MARK: Reading
 
     package var cluster: ClusterState {
-        var cluster = tracker.state
+        var cluster = knowledge.cluster
         let returned = directory.conclusive.compactMap(\.member).filter(evidence.absent.contains)
         cluster.checks = cluster.checks?.reopened(for: Set(returned))
         return cluster
@@ -234,12 +237,12 @@ package struct Observer: Sendable {
             beginHistory(reason)
         case .ownership(let isOn):
             (options.nodes, options.ownsMembers) = (isOn ? playground.nodes : [], isOn)
-            tracker.setOwner(isOn ? playground.cluster : nil)
+            setOwner(isOn ? playground.cluster : nil)
             restartRound()
         case .nodes(let nodes):
             playground.nodes = nodes
             options.nodes = nodes
-            tracker.setHosted(nodes.map(\.id))
+            knowledge.setHosted(nodes.map(\.id))
         case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
         case .members(let list): takeChangedMembers(list)
         case .hashes(let hashes, let revision):
@@ -259,7 +262,7 @@ package struct Observer: Sendable {
             || probe.needsConsensus && !schedule.wasSent(probe, after: slowedMark)
         schedule.end(probe, counts: !isObsolete)
         if isDelayed, isObsolete, case .status(let endpoint) = probe, let member = directory[endpoint]?.member {
-            tracker.queued(member, at: now)
+            apply(.queued(member))
         }
         guard !isObsolete else { return }
         take(response, to: probe)
@@ -299,12 +302,12 @@ package struct Observer: Sendable {
             var timing = MemberTiming(node: member, at: now, localMicroseconds: local, readMicroseconds: read)
             history.receive(.timings([timing]), at: now)
             // Latency draws only the leader's reads.
-            if member != tracker.state.leader?.id { timing.readMicroseconds = nil }
+            if member != knowledge.cluster.leader?.id { timing.readMicroseconds = nil }
             if options.polling == .console { reads.append(timing) }
         case (.commit(let endpoint), .commit(let outcome)):
             evidence.commits.take(outcome, from: endpoint)
             if let alarms = outcome.value, directory.conclusive.allSatisfy({ $0.status == nil }) {
-                tracker.setAlarms(alarms.map { ($0.member, $0.kind.name) }, at: now)
+                apply(.alarms(alarms.map { ($0.member, $0.kind.name) }))
             }
         case (.hash(_, _, let isLarge), .hash(let outcome)):
             evidence.hashes.take(outcome, to: probe, at: now)
@@ -316,9 +319,18 @@ package struct Observer: Sendable {
         case (.ownCertificates, .ownCertificates(let own)): evidence.certificates.take(own: own)
         case (.backup, .backup(let states)): evidence.backups.take(states)
         case (.backupHash(_, let revision), .hash(let outcome)): evidence.backups.take(outcome, at: revision)
-        case (.processes, .processes(let statuses)): tracker.receive(statuses, at: now)
+        case (.processes, .processes(let statuses)): apply(.processes(statuses))
         default: preconditionFailure("\(response) is not a response to \(probe)")
         }
+    }
+
+    /// - Parameter playground: its state before the first response. nil: no playground runs the members any more.
+    private mutating func setOwner(_ playground: ClusterState?) {
+        knowledge.setHosted(playground?.members.map(\.id) ?? [])
+        knowledge.cluster.kind = playground == nil ? .attached : .playground
+        knowledge.cluster.engine = playground?.engine
+        knowledge.cluster.serverVersion = playground?.serverVersion
+        knowledge.cluster.isPushed = playground?.isPushed ?? false
     }
 
     /// The responses so far were for another user.
@@ -333,7 +345,7 @@ package struct Observer: Sendable {
         case .success(let keys):
             let took = now - (schedule.sentAt(.keyCount) ?? now)
             count.pauseMilliseconds = max(options.polling.countMilliseconds, took * 100)
-            tracker.setKeyCount(keys)
+            knowledge.cluster.keyCount = keys.clamped(to: 0...Int64(Bounds.index.upperBound))
         case .refused(let refusal): count = (nil, refusal.cause == .rights ? 5 * 60_000 : 30_000)
         case .noResponse: count = (nil, 30_000)
         }
@@ -345,30 +357,43 @@ package struct Observer: Sendable {
             if pageMilliseconds != nil { samples.append(sample) }
             history.receive(.metrics([sample]), at: now)
             trouble.take(sample, history)
-            tracker.sawMetrics(of: sample.node, startedAt: nil)
+            knowledge.cluster.metricsFailure = nil
             // Writes fail there, so do not wait for the next commit that is due.
             if sample.proposalsFailed > 0, evidence.commits.invalidate() { rounds.isWanted = true }
         }
         if let member = pages.owner(at: endpoint, among: statuses) { reportPage(of: member) }
-        if let failure = pages.failure(for: statuses), pageMilliseconds != nil { tracker.setMetricsFailure(failure) }
+        if let failure = pages.failure(for: statuses), pageMilliseconds != nil {
+            knowledge.cluster.metricsFailure = failure
+        }
     }
 
     mutating func reportPage(of member: MemberID) {
         guard let series = pages.series[member] else { return }
         let reading = series.page.reading
         trouble.take(series.page.totals, of: member, at: now)
-        if let quota = reading.quotaBytes { tracker.setQuota(quota, of: member) }
-        if let release: String = reading.release { tracker.setRelease(release, of: member) }
+        if let quota = reading.quotaBytes { knowledge.change(member) { $0.quotaBytes = Bounds.size(quota) } }
+        if let release: String = reading.release { setRelease(release, of: member) }
         // The peers also know the release of a member whose own page cannot be read.
         for (peer, release) in reading.peerReleases where pages.series[peer] == nil {
-            tracker.setRelease(release, of: peer)
+            setRelease(release, of: peer)
         }
         // Nodes that push their state have newer values than the page of a round.
         guard pageMilliseconds != nil || !options.polling.isContinuous else { return }
-        tracker.sawMetrics(of: member, startedAt: series.page.startedAt)
-        tracker.receive(series.peers, of: member)
-        if let revision = reading.compactRevision { tracker.setCompactRevision(revision) }
-        if let offset = series.clock.offset { tracker.setClock(offset, of: member, isRough: true) }
+        knowledge.cluster.metricsFailure = nil
+        if let start = series.page.startedAt { apply(.start(member, start)) }
+        apply(.peers(series.peers, of: member))
+        if let revision = reading.compactRevision {
+            knowledge.cluster.compactRevision = max(knowledge.cluster.compactRevision ?? revision, revision)
+        }
+        if let offset = series.clock.offset { apply(.clock(member, offset, isRough: true)) }
+    }
+
+    /// Only our own engine reports a release.
+    private mutating func setRelease(_ release: String, of member: MemberID) {
+        knowledge.change(member) { member in
+            member.isQuotaOnUsedBytes = true
+            if !release.isEmpty { member.release = release }
+        }
     }
 
     // MARK: Probes
@@ -390,7 +415,7 @@ package struct Observer: Sendable {
 
     var pollMilliseconds: Int64 {
         fastPollMilliseconds
-            ?? (tracker.unstableUntil > now ? Polling.pollMilliseconds.fast : Polling.pollMilliseconds.normal)
+            ?? (knowledge.unsettledUntil > now ? Polling.pollMilliseconds.fast : Polling.pollMilliseconds.normal)
     }
 
     /// Each endpoint, except a second address of a member that responds.
@@ -405,15 +430,15 @@ package struct Observer: Sendable {
         guard options.polling.isContinuous else { return nil }
         if isMetricsWatched { return Polling.pageMilliseconds.fast }
         // The nodes of a playground push their metrics, unless they are etcd.
-        guard options.nodes.isEmpty else { return tracker.state.isPushed ? nil : Polling.pageMilliseconds.normal }
+        guard options.nodes.isEmpty else { return knowledge.cluster.isPushed ? nil : Polling.pageMilliseconds.normal }
         // Soon after a member has stopped responding, the leader's page shows whether it still works.
-        let isInDoubt = tracker.state.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
-        return isInDoubt && tracker.unstableUntil > now
+        let isInDoubt = knowledge.cluster.members.contains { !$0.isUp && $0.hasStarted || $0.hearsLeader == false }
+        return isInDoubt && knowledge.unsettledUntil > now
             ? Polling.pageMilliseconds.fast : Polling.pageMilliseconds.normal
     }
 
     private mutating func poll() {
-        let leader = tracker.state.members.first { $0.role == .leader && $0.isUp }.flatMap {
+        let leader = knowledge.cluster.members.first { $0.role == .leader && $0.isUp }.flatMap {
             directory.lastEndpoints[$0.id]
         }
         for endpoint in polledEndpoints {
@@ -424,7 +449,7 @@ package struct Observer: Sendable {
             let interval = isFutile ? options.polling.calmMilliseconds : pollMilliseconds
             schedule.send(.status(endpoint), every: interval, delay: delay)
         }
-        guard tracker.state.isSeen else { return }
+        guard knowledge.cluster.isSeen else { return }
         if let interval = pageMilliseconds {
             let statuses = directory.conclusive
             for endpoint in pages.endpoints(for: statuses) {
@@ -441,7 +466,8 @@ package struct Observer: Sendable {
         }
         if let id = contact.identity.clusterID { schedule.send(.backup(id), every: Polling.listMilliseconds.normal) }
         chooseBackup()
-        if let revision = tracker.state.revision, revision != count.revision, !schedule.isOpen(.keyCount), !isSlowed,
+        if let revision = knowledge.cluster.revision, revision != count.revision, !schedule.isOpen(.keyCount),
+            !isSlowed,
             schedule.hasPassed(count.pauseMilliseconds, since: schedule.sentAt(.keyCount))
         {
             count.revision = revision
@@ -452,7 +478,7 @@ package struct Observer: Sendable {
     /// Only the leader gets reads: on a follower they would wait for its disk, and count among its clients' calls.
     private mutating func sendTimings(leader: Endpoint?) {
         // Our nodes in a playground report all that these would show.
-        guard options.polling == .console, options.nodes.isEmpty || !tracker.state.isPushed else { return }
+        guard options.polling == .console, options.nodes.isEmpty || !knowledge.cluster.isPushed else { return }
         let interval = isMetricsWatched ? Polling.timingMilliseconds.fast : Polling.timingMilliseconds.normal
         // Half an interval later than the poll, whose pages keep members and console busy.
         for endpoint in polledEndpoints where directory[endpoint]?.status != nil {
@@ -466,7 +492,7 @@ package struct Observer: Sendable {
     // MARK: Publishing
 
     private mutating func publish(isUrgent: Bool) {
-        (output.events, output.logged) = (tracker.takeEvents(), tracker.takeLoggedEvents())
+        output.logged = knowledge.takeLogEntries()
         guard options.polling.isContinuous else { return }
         if let first = reads.first, first.at.second != now.second { output.reads = exchange(&reads, with: []) }
         let cluster = cluster

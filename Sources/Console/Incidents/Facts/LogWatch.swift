@@ -1,3 +1,4 @@
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Groups the lines of the logs by their pattern, and reports those that are not routine.

@@ -1,5 +1,5 @@
 /// The result of `ElectionEvidence.record`: the loss of a leader, its cause, the winner and the outage. Events,
-/// screens, scenarios, lessons and reports print it. Times are microseconds since 1970.
+/// screens, scenarios, lessons and reports print it.
 ///
 /// Recordings contain it, so the names of its fields and cases stay.
 package struct ElectionRecord: Hashable, Codable, Sendable {
@@ -38,20 +38,20 @@ package struct ElectionRecord: Hashable, Codable, Sendable {
     package var isHandOver: Bool?
 
     /// The previous leader could not commit from this time on.
-    package var lostAt: Int64
+    @InMicroseconds package var lostAt: Moment
     /// The earliest possible time of the loss. It equals `lostAt` if that was measured. nil: not known.
-    package var lostAfter: Int64?
+    @InMicroseconds package var lostAfter: Moment?
     /// When a poll first showed the last commit of the old term, if clients were writing.
-    package var stalledAt: Int64?
+    @InMicroseconds package var stalledAt: Moment?
     /// The latest and the earliest possible time of the victory.
-    package var electedAt: Int64?
-    package var electedAfter: Int64?
+    @InMicroseconds package var electedAt: Moment?
+    @InMicroseconds package var electedAfter: Moment?
     /// The first commit of the term. Only our own nodes report it.
-    package var committedAt: Int64?
+    @InMicroseconds package var committedAt: Moment?
     /// The time in which no write could succeed. In slow motion it is that of the nodes' clocks. nil: not measured.
     package var outage: Estimate?
 
-    package init(previous: MemberID?, fromTerm: Term?, leader: MemberID?, term: Term, lostAt: Int64) {
+    package init(previous: MemberID?, fromTerm: Term?, leader: MemberID?, term: Term, lostAt: Moment) {
         (self.previous, self.fromTerm, self.leader) = (previous, fromTerm, leader)
         (self.term, self.lostAt) = (term, lostAt)
     }
@@ -61,26 +61,22 @@ package struct ElectionRecord: Hashable, Codable, Sendable {
     /// Whether its times are in the order in which they can happen.
     package var isOrdered: Bool {
         let loss = [lostAfter, lostAt, electedAt, committedAt].compactMap(\.self)
-        return loss == loss.sorted() && electedAfter ?? .min <= electedAt ?? .max
+        return loss == loss.sorted() && electedAfter ?? .distantPast <= electedAt ?? .distantFuture
     }
 
     package var noLeader: Estimate? {
         guard let electedAt else { return nil }
-        let (least, most) = ((electedAfter ?? electedAt) - lostAt, lostAfter.map { electedAt - $0 })
+        let least = (electedAfter ?? electedAt).since(lostAt)
+        let most = lostAfter.map(electedAt.since)
         return Estimate(atLeast: least, atMost: least == most ? most : [most, outage?.atMost].compactMap(\.self).min())
     }
 
     var bounded: ElectionRecord {
-        func time(_ value: Int64) -> Int64 { value.clamped(to: Bounds.microseconds) }
-        func span(_ value: Int64) -> Int64 { value.clamped(to: Bounds.spanMicroseconds) }
         var result = self
         (result.term, result.fromTerm) = (term.clamped(to: Bounds.term), fromTerm?.clamped(to: Bounds.term))
-        (result.lostAt, result.lostAfter, result.stalledAt) = (time(lostAt), lostAfter.map(time), stalledAt.map(time))
-        (result.electedAt, result.electedAfter) = (electedAt.map(time), electedAfter.map(time))
-        result.committedAt = committedAt.map(time)
         result.quote = quote?.bounded
         if case .logged(let member, let kind) = cause { result.cause = .logged(member, kind.bounded) }
-        result.outage = outage.flatMap { Estimate(atLeast: span($0.atLeast), atMost: $0.atMost.map(span)) }
+        result.outage = outage.flatMap { Estimate(atLeast: $0.atLeast, atMost: $0.atMost) }
         return result
     }
 }
@@ -90,7 +86,13 @@ extension ClusterEvent {
     package var outage: Estimate? {
         if let election { return election.outage }
         guard case .elected(_, _, _, _, let length?, let tolerance) = bounded.kind else { return nil }
-        return Estimate(atLeast: (length - (tolerance ?? 0)) * 1_000, atMost: (length + (tolerance ?? 0)) * 1_000)
+        let margin = tolerance ?? 0
+        return Estimate(atLeast: .milliseconds(length - margin), atMost: .milliseconds(length + margin))
+    }
+
+    /// By how much the outage of an `.elected` event may be longer or shorter than its number.
+    package var tolerance: TimeSpan {
+        if case .elected(_, _, _, _, _, let tolerance?) = kind { .milliseconds(max(0, tolerance)) } else { .zero }
     }
 
     /// Sets the record of an `.elected` event, and the numbers of its kind.
@@ -100,7 +102,9 @@ extension ClusterEvent {
         election = record
         kind = .elected(
             leader: leader, previous: previous, fromTerm: fromTerm, term: term,
-            unavailableMilliseconds: middle.map { ($0.value + 500) / 1_000 },
-            toleranceMilliseconds: middle.flatMap { $0.tolerance > 0 ? ($0.tolerance + 999) / 1_000 : nil })
+            unavailableMilliseconds: middle.map { ($0.value.microseconds + 500) / 1_000 },
+            toleranceMilliseconds: middle.flatMap {
+                $0.tolerance > .zero ? ($0.tolerance.microseconds + 999) / 1_000 : nil
+            })
     }
 }

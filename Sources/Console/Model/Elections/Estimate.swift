@@ -1,35 +1,42 @@
-/// A duration in microseconds that was measured, or that lies between bounds.
+import Base
+
+/// A duration that was measured, or that lies between bounds.
 package struct Estimate: Hashable, Codable, Sendable {
     /// A smaller lower bound says nothing without an upper one: every election takes some time.
-    private static let usefulMicroseconds: Int64 = 500_000
+    private static let leastUseful = TimeSpan.milliseconds(500)
     private static let roundingMilliseconds: Int64 = 10
 
-    package let atLeast: Int64
+    @InMicroseconds package private(set) var atLeast: TimeSpan
     /// nil: its start is not known.
-    package let atMost: Int64?
+    @InMicroseconds package private(set) var atMost: TimeSpan?
 
-    package init(exactly microseconds: Int64) { (atLeast, atMost) = (max(0, microseconds), max(0, microseconds)) }
+    package init(exactly length: TimeSpan) {
+        atLeast = max(.zero, length)
+        atMost = atLeast
+    }
 
     /// nil: the bounds are not worth showing.
-    package init?(atLeast: Int64, atMost: Int64?) {
-        guard atMost != nil || atLeast >= Self.usefulMicroseconds else { return nil }
-        self.atLeast = max(0, min(atLeast, atMost ?? atLeast))
-        self.atMost = atMost.map { max(0, $0) }
+    package init?(atLeast: TimeSpan, atMost: TimeSpan?) {
+        guard atMost != nil || atLeast >= Self.leastUseful else { return nil }
+        self.atLeast = max(.zero, min(atLeast, atMost ?? atLeast))
+        self.atMost = atMost.map { max(.zero, $0) }
     }
 
     /// nil: only bounds are known.
-    package var exact: Int64? { atLeast == atMost ? atLeast : nil }
+    package var exact: TimeSpan? { atLeast == atMost ? atLeast : nil }
 
     /// For formats that have one number and a tolerance. nil: there is only one bound.
-    package var middle: (value: Int64, tolerance: Int64)? {
-        guard let atMost, atLeast > 0 || atMost == 0 else { return nil }
-        return ((atLeast + atMost) / 2, (atMost - atLeast) / 2)
+    package var middle: (value: TimeSpan, tolerance: TimeSpan)? {
+        guard let atMost, atLeast > .zero || atMost == .zero else { return nil }
+        let half = (atMost - atLeast).microseconds / 2
+        return (atLeast + .microseconds(half), .microseconds(half))
     }
 
     /// The bounds in milliseconds, rounded outwards.
     private var rounded: (least: Int64, most: Int64?) {
         let unit = Self.roundingMilliseconds
-        return (atLeast / 1_000 / unit * unit, atMost.map { ($0 + unit * 1_000 - 1) / 1_000 / unit * unit })
+        let most = atMost.map { ($0.microseconds + unit * 1_000 - 1) / 1_000 / unit * unit }
+        return (atLeast.milliseconds / unit * unit, most)
     }
 
     /// `1,040 ms`, `900 to 1,400 ms`, `at most 500 ms` or `at least 12 s`.

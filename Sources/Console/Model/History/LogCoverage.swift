@@ -42,7 +42,7 @@ package struct LogCoverage: Hashable, Sendable {
 package struct LogDigest: Sendable {
     package var coverage: LogCoverage
     /// In the order of the log, by its own clock.
-    package var events: [RaftEvent] = []
+    package var entries: [LogEntry] = []
     /// By its newest line about them. Empty: it has none.
     package var voters: [MemberID] = []
 

@@ -13,12 +13,14 @@ package struct LogRemark: Hashable, Codable, Sendable {
         case restart
 
         /// For how long the member was held up before it wrote the line. nil: it is not about a stall.
-        package var stallMicroseconds: Int64? {
+        package var stall: TimeSpan? {
             switch self {
-            case .slowDisk(let length), .lateHeartbeats(let length): length
+            case .slowDisk(let length), .lateHeartbeats(let length): .microseconds(length)
             default: nil
             }
         }
+
+        package var isAboutDisk: Bool { if case .slowDisk = self { true } else { false } }
 
         var bounded: Kind {
             switch self {
@@ -35,26 +37,18 @@ package struct LogRemark: Hashable, Codable, Sendable {
     @Masked package var text: String
     /// The member in whose log it is.
     package var writer = MemberID.none
-    /// In microseconds since 1970. nil: the line has no time, as that of a panic.
-    package var at: Int64?
+    /// nil: the line has no time, as that of a panic.
+    @InMicroseconds package var at: Moment?
 
-    package init(_ kind: Kind, text: String, at: Int64?) {
+    package init(_ kind: Kind, text: String, at: Moment?) {
         self.kind = kind.bounded
         self.text = Format.fittedMiddle(Format.oneLine(text), Self.limitColumns)
-        self.at = at?.clamped(to: Bounds.microseconds)
+        self.at = at?.bounded
     }
 
     var bounded: LogRemark {
         var result = LogRemark(kind, text: text, at: at)
         result.writer = writer
         return result
-    }
-
-    /// `cp1 logged at 03:12:07: "slow fdatasync took=3.9s".`
-    /// - Parameter zone: nil: without the time.
-    package func sentence(by name: String, zone: ZoneRules?) -> String {
-        let time = zone.flatMap { zone in at.map { " at " + Format.clock(Moment(microseconds: $0), zone: zone) } } ?? ""
-        guard kind != .restart else { return "\(name) logged no reason before its next start\(time)." }
-        return "\(name) logged\(time): \"\(text.replacing("  ", with: " "))\"."
     }
 }

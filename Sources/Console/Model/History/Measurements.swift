@@ -166,5 +166,5 @@ public struct RecorderGap: Hashable, Codable, Sendable {
 }
 
 extension Int64 {
-    var boundedCount: Int64 { clamped(to: 0...Int64(Bounds.count.upperBound)) }
+    package var boundedCount: Int64 { clamped(to: 0...Int64(Bounds.count.upperBound)) }
 }

@@ -35,7 +35,7 @@ package struct CallFigures: Hashable, Sendable {
     /// Answered calls a second.
     package var rate: Double { span > .zero ? Double(answered) * 1e6 / Double(span.microseconds) : 0 }
 
-    /// nil: these figures are not worse. That is no evidence of health if `answered` is 0.
+    /// nil: these figures are not worse. That does not show health if `answered` is 0.
     package func setback(against before: CallFigures) -> Setback? {
         let due = before.rate * Double(span.microseconds) / 1e6
         if calls == 0 { return due >= 3 ? .silent : nil }

@@ -29,8 +29,8 @@ package struct LockRecord: Sendable {
     package let holder: LockClaim?
     /// In the order of their turns. The rivals for a single key are not known.
     package let waiters: [LockClaim]
-    /// A response or an event has shown that no other claim is before the holder's.
-    fileprivate let isProven: Bool
+    /// The holder is inferred until a response or an event has shown that no other claim is before it.
+    package let basis: Basis
 
     fileprivate init(name: Key, claims: [LockClaim]) {
         let claims = claims.sorted { $0.lock.start < $1.lock.start }
@@ -39,7 +39,9 @@ package struct LockRecord: Sendable {
         holder = order.holder.map { claims[$0] }
         waiters = order.waiters.map { claims[$0] }
         let lastExpiry = order.skipped.compactMap { claims[$0].expiry }.max() ?? .distantPast
-        isProven = holder.map { lastExpiry < $0.lock.start } ?? false
+        let isProven = holder.map { lastExpiry < $0.lock.start } ?? false
+        // The statistics have each claim from its call on.
+        basis = Basis(.clientStatistics, isInferred: !isProven, isBeginningSeen: holder != nil)
     }
 }
 
@@ -128,7 +130,7 @@ package struct LockBook: Sendable {
             }
         }
         records = Dictionary(grouping: claims, by: \.lock.name).sorted { $0.key < $1.key }.map(LockRecord.init)
-        for record in records where record.isProven {
+        for record in records where !record.basis.isInferred {
             if let holder = record.holder { note(holder, programs, leases, releases) }
         }
         guard lastHolders.count > Limit.holders else { return }

@@ -13,7 +13,7 @@ package struct Ballot: Hashable, Sendable {
 
     package var term: Term
     /// The time of the newest vote.
-    package var at: Int64
+    package var at: Moment
     /// The candidate that each voter chose.
     package var votes: [MemberID: MemberID] = [:]
     package var outcome = Outcome.open
@@ -24,7 +24,7 @@ package struct Ballot: Hashable, Sendable {
 
 /// A vote, as its voter reported it.
 struct CastVote: Hashable, Sendable {
-    var at: Int64
+    var at: Moment
     var term: Term
     var voter: MemberID
     var candidate: MemberID
@@ -52,7 +52,9 @@ extension ElectionHistory {
     private func outcome(of ballot: Ballot, _ election: Election, _ picture: ClusterPicture, isLast: Bool)
         -> Ballot.Outcome
     {
-        if let leader = election.leader, ballot.term == election.term, election.electedAt ?? .max <= picture.at {
+        if let leader = election.leader, ballot.term == election.term,
+            election.electedAt ?? .distantFuture <= picture.at
+        {
             return .won(leader)
         }
         let most = ballot.candidates.map(ballot.count).max() ?? 0

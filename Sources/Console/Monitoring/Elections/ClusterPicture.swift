@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 
 /// The nodes at one moment, as they reported themselves. A fact that no node reported is nil.
@@ -6,7 +7,7 @@ package struct ClusterPicture: Hashable, Sendable {
         package var id: MemberID
         package var name: String
         /// Its role, or the reason why it is away.
-        package var state: MemberVerdict.State
+        package var state: MemberCondition
         /// Its last report. nil: etcd, an old recording, or a time whose frames are not kept.
         package var frame: NodeFrame?
         /// The node is down or silent, so that its figures may have changed since.
@@ -31,8 +32,7 @@ package struct ClusterPicture: Hashable, Sendable {
         package func has(_ entry: EntryID) -> Bool { frame?.term(at: entry.index) == entry.term }
     }
 
-    /// Wall microseconds since 1970.
-    package var at: Int64 = 0
+    package var at = Moment.epoch
     package var nodes: [Node] = []
 
     package init() {}
@@ -68,31 +68,31 @@ package struct ClusterPicture: Hashable, Sendable {
 
 extension ElectionHistory {
     /// A node reports several times a second. After this much of the nodes' time, its frame is old.
-    private static let silenceMicroseconds: Int64 = 3_000_000
+    private static let silenceLimit = TimeSpan.seconds(3)
 
     /// The picture at a wall time. It costs one binary search for each node.
-    package func picture(at: Int64) -> ClusterPicture {
+    package func picture(at: Moment) -> ClusterPicture {
         var picture = ClusterPicture()
         picture.at = at
         picture.nodes = lanes.map { node(of: $0, at: at) }
         return picture
     }
 
-    private func node(of lane: NodeLane, at: Int64) -> ClusterPicture.Node {
+    private func node(of lane: NodeLane, at: Moment) -> ClusterPicture.Node {
         var node = ClusterPicture.Node(id: lane.member, name: lane.name, state: lane.state(at: at) ?? .starting)
         guard let (frame, next) = frames.frames(of: lane.member, at: at) else { return node }
-        let passed = time.nodeMicroseconds(from: frame.atMicroseconds, to: at)
+        let passed = time.nodeTime(from: frame.at, to: at)
         let away = lane.lossBefore(at)?.state
         node.frame = frame
         node.isOld =
-            away == .down || away == .paused || lane.wasDown(after: frame.atMicroseconds, until: at)
-            || passed > Self.silenceMicroseconds + (frame.timer?.leftMicroseconds ?? 0)
-        if away == nil, !node.isOld { node.state = MemberVerdict.State(MemberState.Role(frame.role)) }
+            away == .down || away == .paused || lane.wasDown(after: frame.at, until: at)
+            || passed > Self.silenceLimit + (frame.timer?.left ?? .zero)
+        if away == nil, !node.isOld { node.state = MemberCondition(MemberState.Role(frame.role)) }
         (node.term, node.vote) = (frame.term, frame.vote)
         (node.lastIndex, node.commit) = (frame.lastIndex, frame.commit)
         guard var timer = frame.timer, !node.isOld else { return node }
         // While turns are left out, a heartbeat may have restarted the timer unseen.
-        if (next ?? frame).omittedMessages == 0 { timer.leftMicroseconds = max(0, timer.leftMicroseconds - passed) }
+        if (next ?? frame).omittedMessages == 0 { timer.left = max(.zero, timer.left - passed) }
         node.timer = timer
         return node
     }

@@ -1,7 +1,6 @@
 import QuarterdeckModel
 
 /// A change of the leader, or the attempt at one: its record, its steps and its cost.
-/// Times are microseconds since 1970.
 package struct Election: Hashable, Sendable, Identifiable {
     package typealias Cause = ElectionRecord.Cause
 
@@ -14,16 +13,16 @@ package struct Election: Hashable, Sendable, Identifiable {
     }
 
     package struct Step: Hashable, Sendable {
-        package var at: Int64
+        package var at: Moment
         package var glyph: Unicode.Scalar
         package var tone: EventTone
         package var text: String
         /// In a step of several nodes, the time of the last one.
-        package var lastAt: Int64?
+        package var lastAt: Moment?
         /// The text without the reasons for refusals, for a narrow window.
         package var shortText: String?
 
-        package init(at: Int64, glyph: Unicode.Scalar, tone: EventTone, text: String) {
+        package init(at: Moment, glyph: Unicode.Scalar, tone: EventTone, text: String) {
             self.at = at
             self.glyph = glyph
             self.tone = tone
@@ -33,7 +32,7 @@ package struct Election: Hashable, Sendable, Identifiable {
 
     /// The effect on the writes of the canary.
     package struct ClientCost: Hashable, Sendable {
-        package var firstAcknowledged: Int64?
+        package var firstAcknowledged: Moment?
         package var failed: Int
         package var retried: Int
         package var writes: Int
@@ -63,8 +62,10 @@ package struct Election: Hashable, Sendable, Identifiable {
     package var number: Int
     @Boxed package var record: ElectionRecord
     package var causeText = ""
-    package var detectedAt: Int64?
-    package var votingAt: Int64?
+    /// How its cause is known, and whether the loss of the leader was seen.
+    package var basis = Basis(.probe, isInferred: true, isBeginningSeen: false)
+    package var detectedAt: Moment?
+    package var votingAt: Moment?
 
     package var votes = 0
     package var voters = 0
@@ -78,7 +79,7 @@ package struct Election: Hashable, Sendable, Identifiable {
     /// nil: the leadership was transferred, or this is an outline.
     package var notice: Notice?
     /// When the members had no leader any more. A leader with slow or broken links stays in office until they notice.
-    var vacantAt: Int64?
+    var vacantAt: Moment?
     /// Rounds of voting without a winner.
     package var splitVotes = 0
     package var steps: [Step] = []
@@ -106,18 +107,18 @@ package struct Election: Hashable, Sendable, Identifiable {
     package var leader: MemberID? { record.leader }
     package var term: Term { record.term }
     package var cause: Cause { record.cause }
-    package var lostAt: Int64 { record.lostAt }
-    package var electedAt: Int64? { record.electedAt }
-    package var committedAt: Int64? { record.committedAt }
+    package var lostAt: Moment { record.lostAt }
+    package var electedAt: Moment? { record.electedAt }
+    package var committedAt: Moment? { record.committedAt }
     /// nil: not measured, or only within bounds.
-    package var noLeader: Int64? { record.noLeader?.exact }
-    package var noWrites: Int64? { record.outage?.exact }
+    package var noLeader: TimeSpan? { record.noLeader?.exact }
+    package var noWrites: TimeSpan? { record.outage?.exact }
 
     /// The time in which no node led a majority. nil: the leadership was handed over.
-    package func vacancy(at now: Int64) -> Int64? {
+    package func vacancy(at now: Moment) -> TimeSpan? {
         switch cause {
         case .transfer, .stopped, .firstLeader: nil
-        default: max(0, (electedAt ?? now) - (vacantAt ?? lostAt))
+        default: max(.zero, (electedAt ?? now).since(vacantAt ?? lostAt))
         }
     }
 
@@ -135,12 +136,12 @@ package struct Election: Hashable, Sendable, Identifiable {
     }
 
     /// The end of all known effects.
-    package var end: Int64 { max(committedAt ?? electedAt ?? lostAt, clients?.firstAcknowledged ?? 0) }
+    package var end: Moment { max(committedAt ?? electedAt ?? lostAt, clients?.firstAcknowledged ?? .distantPast) }
 
-    package func duration(_ phase: Phase) -> Int64? {
-        func span(_ from: Int64?, _ to: Int64?) -> Int64? {
+    package func duration(_ phase: Phase) -> TimeSpan? {
+        func span(_ from: Moment?, _ to: Moment?) -> TimeSpan? {
             guard let from, let to, !hasWholeSeconds else { return nil }
-            return max(0, to - from)
+            return max(.zero, to.since(from))
         }
         return switch phase {
         case .detect: record.isLossMeasured ? span(lostAt, detectedAt) : nil
@@ -162,8 +163,10 @@ extension Election.Notice {
 }
 
 extension ElectionRecord.Cause {
-    /// - Parameter previous: the leader that was lost.
-    func text(_ names: NodeNames, previous: MemberID?) -> String {
+    /// - Parameters:
+    ///   - previous: the leader that was lost.
+    ///   - isDown: false: the member may only have been silent.
+    func text(_ names: NodeNames, previous: MemberID?, isDown: (MemberID) -> Bool) -> String {
         switch self {
         case .firstLeader: "first known leader"
         case .fault(let words, let by): "\(words) (\(by))"
@@ -171,13 +174,12 @@ extension ElectionRecord.Cause {
         case .transfer(let to, let byYou): "handed over to \(names[to])" + (byYou ? " (you)" : "")
         case .connectionLost(let node): "connection to \(names[node]) lost"
         case .died(let node): "\(names[node]) went down"
-        case .majorityLost(let nodes): "majority lost: \(names.list(nodes)) down"
+        case .majorityLost(let nodes):
+            "majority lost: \(names.list(nodes)) \(nodes.allSatisfy(isDown) ? "down" : "missing")"
         case .steppedDown(let node, let reason): "\(names[node]) stepped down: \(reason)"
         case .timer: "\(previous.map { names[$0] } ?? "the leader") fell silent"
-        case .logged(let node, .slowDisk(let length)):
-            "\(names[node])'s disk stalled for \(Format.span(milliseconds: length / 1_000))"
-        case .logged(let node, .lateHeartbeats(let length)):
-            "\(names[node]) stalled for \(Format.span(milliseconds: length / 1_000))"
+        case .logged(let node, let kind) where kind.stall != nil:
+            "\(names[node])\(kind.isAboutDisk ? "'s disk" : "") stalled for \(Format.span(kind.stall ?? .zero))"
         case .logged(let node, .removed): "\(names[node]) was removed"
         case .logged(let node, _): "\(names[node]) ended with an error"
         case .silent(let node): "\(names[node]) stopped responding"

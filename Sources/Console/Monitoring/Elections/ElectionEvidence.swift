@@ -2,45 +2,41 @@ import Algorithms
 import QuarterdeckModel
 
 /// The facts from which `record(of:at:)` derives an election. It only stores them, in whatever order they arrive.
-/// Times are microseconds since 1970. All lists are bounded.
-///
-/// The observer collects them, and its `.elected` events carry the record. `ElectionHistory` replays the observer's
-/// output into a copy, for the steps and for elections without such an event: the one under way, those in older logs,
-/// and those in recordings of earlier versions.
+/// All lists are bounded.
 struct ElectionEvidence: Hashable, Sendable {
     struct Leader: Hashable, Sendable {
         var id: MemberID
         var term: Term
         /// The bounds of its victory, from its own event or that of a voter.
-        var won: ClosedRange<Int64>?
+        var won: ClosedRange<Moment>?
         var hasReportedVictory = false
         /// The bounds of its victory, as the console noticed it.
-        var seen: ClosedRange<Int64>?
+        var seen: ClosedRange<Moment>?
         /// When a member that did not vote for it logged the change. The victory was at any time before.
-        var heardAt: Int64?
+        var heardAt: Moment?
 
         /// nil: it was elected before the evidence begins.
-        var since: Int64? { (won ?? seen)?.upperBound ?? heardAt }
+        var since: Moment? { (won ?? seen)?.upperBound ?? heardAt }
     }
 
     /// A member's state at some time between `sentAt` and `at`.
     struct Poll: Hashable, Sendable {
-        var sentAt: Int64
-        var at: Int64
+        var sentAt: Moment
+        var at: Moment
         var leader: MemberID
         /// etcd reports the term of the last entry that it has applied.
         var term: Term
         var commit: UInt64
         /// For how long its election timer has run. Only our own nodes report it.
-        var timerMicroseconds: Int64?
+        var timer: TimeSpan?
     }
 
     /// A time in which a member was down, paused or cut off, or did not respond.
     struct Absence: Hashable, Sendable {
         var node: MemberID
-        var state: MemberVerdict.State
-        var since: Int64
-        var until: Int64?
+        var state: MemberCondition
+        var since: Moment
+        var until: Moment?
         /// False: only this console has missed the member. Its peers may still reach it.
         var isCertain: Bool
     }
@@ -51,27 +47,27 @@ struct ElectionEvidence: Hashable, Sendable {
     private static let pollLimit = 256
     private static let shortLimit = 64
     /// A member that names a leader within this time after its vote has witnessed the victory.
-    private static let witnessMicroseconds: Int64 = 2_000_000
+    private static let witnessTime = TimeSpan.seconds(2)
 
     private(set) var names = NodeNames()
     private(set) var voters: [MemberID] = []
     /// In order of time.
     private(set) var events: [RaftEvent] = []
-    /// The events that have a `remark`, in order of time.
-    private(set) var remarks: [RaftEvent] = []
+    /// In order of time.
+    private(set) var remarks: [Remark] = []
     /// The events up to this time were dropped.
-    private(set) var droppedUntil = Int64.min
+    private(set) var droppedUntil = Moment.distantPast
     /// In order of their terms.
     private(set) var leaders: [Leader] = []
     private(set) var marks: [FaultMark] = []
     private(set) var absences: [Absence] = []
     private(set) var polls: [MemberID: [Poll]] = [:]
     /// Linearizable reads that succeeded. A leader had a quorum at some time during each.
-    private(set) var reads: [ClosedRange<Int64>] = []
+    private(set) var reads: [ClosedRange<Moment>] = []
     /// The user's requests for a transfer.
-    private(set) var requests: [Int64] = []
+    private(set) var requests: [Moment] = []
     /// When the members were first seen without a leader, after each loss.
-    private(set) var vacancies: [Int64] = []
+    private(set) var vacancies: [Moment] = []
     /// As the console's own writes measured them.
     private(set) var outages: [Outage] = []
     private(set) var waitingSince: Moment?
@@ -84,6 +80,9 @@ struct ElectionEvidence: Hashable, Sendable {
         for member in members { names.names[member.id] = member.name }
         if polls.count > members.count { polls = polls.filter { poll in members.contains { $0.id == poll.key } } }
     }
+
+    /// The voters of a cluster that is known only from its logs.
+    mutating func setVoters(_ listed: [MemberID]) { voters = listed }
 
     /// Takes the name that a log has for its writer. The list of members takes precedence.
     mutating func addName(_ name: String, of member: MemberID) { names.names[member] = names.names[member] ?? name }
@@ -99,16 +98,16 @@ struct ElectionEvidence: Hashable, Sendable {
         if leaders.count > Self.listLimit { leaders.removeFirst() }
     }
 
+    mutating func add(_ remark: Remark) {
+        remarks.insert(remark, at: remarks.partitioningIndex { $0.at > remark.at })
+        if remarks.count > Self.eventLimit { remarks.removeFirst(Self.eventLimit / 4) }
+    }
+
     mutating func add(_ event: RaftEvent) {
-        let at = event.atMicroseconds
-        guard event.remark == nil else {
-            remarks.insert(event, at: remarks.partitioningIndex { $0.atMicroseconds > at })
-            if remarks.count > Self.eventLimit { remarks.removeFirst(Self.eventLimit / 4) }
-            return
-        }
-        events.insert(event, at: events.partitioningIndex { $0.atMicroseconds > at })
+        let at = event.at
+        events.insert(event, at: events.partitioningIndex { $0.at > at })
         if events.count > Self.eventLimit {
-            droppedUntil = events[Self.eventLimit / 4 - 1].atMicroseconds
+            droppedUntil = events[Self.eventLimit / 4 - 1].at
             events.removeFirst(Self.eventLimit / 4)
         }
         switch event.kind {
@@ -119,14 +118,14 @@ struct ElectionEvidence: Hashable, Sendable {
             }
         case .leaderChanged(let id) where id != .none && event.origin != nil:
             // A member also logs its leader after a restart, which does not date the election.
-            let vote = events(after: at - Self.witnessMicroseconds, until: at).last {
+            let vote = events(after: at.earlier(by: Self.witnessTime), until: at).last {
                 $0.node == event.node && $0.term == event.term && $0.response?.candidate == id
             }
             // A leader that was cut off gets the request for its vote late, when the others may have decided.
             let wasCutOff =
-                events.last { $0.node == event.node && $0.atMicroseconds < at && $0.isLeadershipNews }?.isStepDown
+                events.last { $0.node == event.node && $0.at < at && $0.isLeadershipNews }?.isStepDown
                 == true
-            let isChange = events(after: at - Self.seriesMicroseconds, until: at).contains { other in
+            let isChange = events(after: at.earlier(by: Self.seriesLength), until: at).contains { other in
                 guard other.node == event.node else { return false }
                 return other.origin?.formerLeader ?? id != id || other.kind == .voteAsked && other.term <= event.term
             }
@@ -138,13 +137,13 @@ struct ElectionEvidence: Hashable, Sendable {
         }
     }
 
-    func events(after start: Int64, until end: Int64) -> ArraySlice<RaftEvent> {
-        let first = events.partitioningIndex { $0.atMicroseconds > start }
-        return events[first..<max(first, events.partitioningIndex { $0.atMicroseconds > end })]
+    func events(after start: Moment, until end: Moment) -> ArraySlice<RaftEvent> {
+        let first = events.partitioningIndex { $0.at > start }
+        return events[first..<max(first, events.partitioningIndex { $0.at > end })]
     }
 
-    func remarks(after start: Int64) -> ArraySlice<RaftEvent> {
-        remarks[remarks.partitioningIndex { $0.atMicroseconds > start }...]
+    func remarks(after start: Moment) -> ArraySlice<Remark> {
+        remarks[remarks.partitioningIndex { $0.at > start }...]
     }
 
     // MARK: Faults and absences
@@ -152,7 +151,7 @@ struct ElectionEvidence: Hashable, Sendable {
     mutating func setFaults(_ active: [ActiveFault], before: [ActiveFault], at now: Moment) {
         func mark(_ fault: ActiveFault, isOn: Bool, at: Moment) {
             guard fault.fault.kind != .client else { return }
-            marks.append(FaultMark(at: at.microseconds, id: fault.id, fault: fault.fault, by: fault.by, isOn: isOn))
+            marks.append(FaultMark(at: at, id: fault.id, fault: fault.fault, by: fault.by, isOn: isOn))
         }
         for fault in active where !before.contains(where: { $0.id == fault.id }) {
             mark(fault, isOn: true, at: fault.since)
@@ -164,31 +163,23 @@ struct ElectionEvidence: Hashable, Sendable {
         if marks.count > Self.listLimit { marks.removeFirst(Self.listLimit / 4) }
     }
 
-    /// The rule that turns a member's health into absences, for the observer and for a recording.
+    /// Begins or ends an absence.
     /// - Parameter isWitnessed: the console owns the process, or has seen its connection break.
-    mutating func addHealth(_ health: MemberState.Health, of node: MemberID, isWitnessed: Bool, at now: Moment) {
-        switch health {
-        case .starting: break
-        case .up: endAbsence(of: node, at: now)
-        case .unreachable(let since, _): beginAbsence(of: node, .unknown, at: since, isCertain: false)
-        case .down(let since, _): beginAbsence(of: node, .down, at: since, isCertain: isWitnessed)
-        case .paused(let since): beginAbsence(of: node, .paused, at: since, isCertain: isWitnessed)
-        case .isolated(let since): beginAbsence(of: node, .cutOff, at: since, isCertain: isWitnessed)
-        }
-    }
-
-    private mutating func beginAbsence(of node: MemberID, _ state: MemberVerdict.State, at: Moment, isCertain: Bool) {
+    mutating func add(_ presence: Presence, of node: MemberID, isWitnessed: Bool, at now: Moment) {
+        if presence == .up { endAbsence(of: node, at: now) }
+        guard let since = presence.since else { return }
+        let state = presence.state
         let last = absences.last { $0.node == node }
         // A state of the cluster may repeat an absence that an event has ended.
-        if let last, last.until.map({ at.microseconds < $0 }) ?? (last.state == state || state == .unknown) { return }
-        endAbsence(of: node, at: at)
-        let absence = Absence(node: node, state: state, since: at.microseconds, isCertain: isCertain)
+        if let last, last.until.map({ since < $0 }) ?? (last.state == state || state == .unknown) { return }
+        endAbsence(of: node, at: since)
+        let absence = Absence(node: node, state: state, since: since, isCertain: isWitnessed && state != .unknown)
         absences.append(absence, limit: Self.shortLimit)
     }
 
     private mutating func endAbsence(of node: MemberID, at: Moment) {
         guard let place = absences.lastIndex(where: { $0.node == node }), absences[place].until == nil else { return }
-        absences[place].until = at.microseconds
+        absences[place].until = at
     }
 
     /// The member's peers have received data from it since it stopped responding here.
@@ -207,17 +198,17 @@ struct ElectionEvidence: Hashable, Sendable {
     }
 
     mutating func add(_ sample: NodeSample) {
-        let at = sample.atMicroseconds
+        let at = sample.at
         var poll = Poll(sentAt: at, at: at, leader: sample.leader, term: sample.term, commit: sample.commit)
-        if let left = sample.timerLeftMicroseconds, let length = sample.timerLengthMicroseconds {
-            poll.timerMicroseconds = max(0, length - left)
+        if let left = sample.timerLeft, let length = sample.timerLength {
+            poll.timer = max(.zero, length - left)
         }
         add(poll, of: sample.node)
     }
 
-    mutating func addRead(during span: ClosedRange<Int64>) { reads.append(span, limit: Self.pollLimit) }
-    mutating func addRequest(at: Moment) { requests.append(at.microseconds, limit: Self.shortLimit) }
-    mutating func addVacancy(at: Moment) { vacancies.append(at.microseconds, limit: Self.shortLimit) }
+    mutating func addRead(during span: ClosedRange<Moment>) { reads.append(span, limit: Self.pollLimit) }
+    mutating func addRequest(at: Moment) { requests.append(at, limit: Self.shortLimit) }
+    mutating func addVacancy(at: Moment) { vacancies.append(at, limit: Self.shortLimit) }
     /// The leader has kept its role.
     mutating func withdrawVacancy() { _ = vacancies.popLast() }
 
@@ -232,7 +223,7 @@ struct ElectionEvidence: Hashable, Sendable {
 }
 
 package struct FaultMark: Hashable, Sendable {
-    package var at: Int64
+    package var at: Moment
     package var id: Int
     package var fault: Fault
     package var by: String
@@ -248,8 +239,11 @@ struct NodeNames: Hashable, Sendable {
 }
 
 extension RaftEvent {
+    /// The member whose log has the event.
+    var writer: MemberID { origin?.witness ?? node }
+
     /// The earliest possible time. A log with whole seconds gives the event the latest one.
-    var earliest: Int64 { atMicroseconds - (origin?.hasWholeSeconds == true ? 1_000_000 : 0) }
+    var earliest: Moment { origin?.hasWholeSeconds == true ? at.earlier(by: .seconds(1)) : at }
 
     /// The member's response to a candidate. `refusal` is nil for a vote.
     var response: (candidate: MemberID, isPreVote: Bool, refusal: String?)? {
@@ -267,6 +261,7 @@ extension RaftEvent {
         if case .leaderChanged(let leader) = kind { leader != .none } else { isStepDown }
     }
 
+    var isVictory: Bool { if case .elected = kind { true } else { false } }
     var isTimeout: Bool { if case .electionTimeout = kind { true } else { false } }
 
     var isCampaign: Bool {

@@ -5,12 +5,12 @@ extension ElectionHistory {
     /// The old leader's deciding line, or why there is none. nil: logs have no part in this election.
     package func testimony(about election: Election, zone: ZoneRules) -> String? {
         if let quote = election.record.quote { return quote.sentence(by: name(of: quote.writer), zone: zone) }
-        guard hasLogs, let previous = election.previous else { return nil }
+        guard !logs.isEmpty, let previous = election.previous else { return nil }
         let name = name(of: previous)
-        guard let log = coverage.first(where: { $0.member == previous || $0.name == name }), let span = log.span,
-            span.lowerBound.microseconds <= election.lostAt
+        guard let log = logs.coverage.first(where: { $0.member == previous || $0.name == name }), let span = log.span,
+            span.lowerBound <= election.lostAt
         else { return "The log of \(name) is missing for this time." }
-        if span.upperBound.microseconds < election.lostAt {
+        if span.upperBound < election.lostAt {
             return "The log of \(name) ends at \(Format.dayAndClock(span.upperBound, zone: zone)), without a reason."
         }
         guard log.problems.isEmpty else { return "The usable part of the log of \(name) has no reason." }
@@ -40,5 +40,15 @@ extension ElectionHistory {
             $0.lowerBound == $0.upperBound ? "\($0.lowerBound)" : "\($0.lowerBound) to \($0.upperBound)"
         }
         return (isOne ? "term " : "terms ") + Format.list(texts)
+    }
+}
+
+extension LogRemark {
+    /// `cp1 logged at 03:12:07: "slow fdatasync took=3.9s".`
+    /// - Parameter zone: nil: without the time.
+    package func sentence(by name: String, zone: ZoneRules?) -> String {
+        let time = zone.flatMap { zone in at.map { " at " + Format.clock($0, zone: zone) } } ?? ""
+        guard kind != .restart else { return "\(name) logged no reason before its next start\(time)." }
+        return "\(name) logged\(time): \"\(text.replacing("  ", with: " "))\"."
     }
 }

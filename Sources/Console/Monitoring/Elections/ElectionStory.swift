@@ -5,11 +5,11 @@ import QuarterdeckModel
 /// Adds the phases, votes and steps to the record of an election. It takes all times of the loss from that record.
 struct ElectionStory {
     /// Late votes and the first heartbeats arrive within this time after the victory.
-    private static let aftermathMicroseconds: Int64 = 250_000
+    private static let aftermath = TimeSpan.milliseconds(250)
 
     let evidence: ElectionEvidence
     let record: ElectionRecord
-    let span: ClosedRange<Int64>
+    let span: ClosedRange<Moment>
     /// The members' events in that span.
     let events: [RaftEvent]
     private let lanes: [NodeLane]
@@ -19,36 +19,37 @@ struct ElectionStory {
 
     init(
         _ record: ElectionRecord, _ evidence: ElectionEvidence, lanes: [NodeLane], timers: [MemberID: [TimerReading]],
-        now: Int64
+        now: Moment
     ) {
         (self.record, self.evidence, self.lanes, self.timers) = (record, evidence, lanes, timers)
-        let end = (record.committedAt ?? record.electedAt).map { $0 + Self.aftermathMicroseconds } ?? now
-        span = record.lostAt - 1_000...max(record.lostAt, end)
+        let end = (record.committedAt ?? record.electedAt).map { $0.later(by: Self.aftermath) } ?? now
+        span = record.lostAt.earlier(by: .milliseconds(1))...max(record.lostAt, end)
+        let start = span.lowerBound.justBefore
         // Followers notice a broken connection in turn, and the last of them dates the loss.
-        let early = evidence.events(after: record.lostAt - Self.aftermathMicroseconds, until: record.lostAt - 1_001)
+        let early = evidence.events(after: record.lostAt.earlier(by: Self.aftermath), until: start)
         let broken: [RaftEvent] = early.compactMap { event in
             guard let previous = record.previous,
                 event.kind == .peerLost(previous) || event.kind == .leaderConnectionLost(leader: previous)
             else { return nil }
             var event = event
-            event.atMicroseconds = record.lostAt
+            event.at = record.lostAt
             return event
         }
-        let within = evidence.events(after: record.lostAt - 1_001, until: span.upperBound)
+        let within = evidence.events(after: start, until: span.upperBound)
         events = Self.inCausalOrder(broken + within + Self.lateResponses(to: record, evidence, after: span.upperBound))
     }
 
     /// A line with whole seconds is dated up to a second too late. Its term shows that it belongs to this election.
     private static func lateResponses(
-        to record: ElectionRecord, _ evidence: ElectionEvidence, after end: Int64
+        to record: ElectionRecord, _ evidence: ElectionEvidence, after end: Moment
     ) -> [RaftEvent] {
         guard let electedAt = record.electedAt else { return [] }
-        return evidence.events(after: end, until: end + 1_000_000).compactMap { event in
+        return evidence.events(after: end, until: end.later(by: .seconds(1))).compactMap { event in
             guard event.earliest <= end, event.term == record.term, event.response?.isPreVote == false else {
                 return nil
             }
             var event = event
-            event.atMicroseconds = electedAt
+            event.at = electedAt
             return event
         }
     }
@@ -61,10 +62,10 @@ struct ElectionStory {
             guard let response = event.response, response.isPreVote, let all = requests[response.candidate] else {
                 return event
             }
-            let place = all.partitioningIndex { $0.atMicroseconds > event.atMicroseconds + aftermathMicroseconds }
+            let place = all.partitioningIndex { $0.at > event.at.later(by: aftermath) }
             guard let request = all[..<place].last else { return event }
             var event = event
-            (event.atMicroseconds, event.term) = (max(event.atMicroseconds, request.atMicroseconds), request.term)
+            (event.at, event.term) = (max(event.at, request.at), request.term)
             return event
         }
         func rank(_ event: RaftEvent) -> Int {
@@ -78,13 +79,19 @@ struct ElectionStory {
             default: 5
             }
         }
-        return placed.sorted { ($0.atMicroseconds, $0.term, rank($0)) < ($1.atMicroseconds, $1.term, rank($1)) }
+        return placed.sorted { ($0.at, $0.term, rank($0)) < ($1.at, $1.term, rank($1)) }
     }
 
     /// - Parameter outside: the cluster's events, which are the steps if the members have reported none.
     func election(number: Int, outside: [ClusterEvent]) -> Election {
         var election = Election(number: number, record)
-        election.causeText = record.cause.text(names, previous: record.previous)
+        election.causeText = record.cause.text(names, previous: record.previous) { node in
+            evidence.absences.contains {
+                $0.node == node && $0.state == .down && $0.since <= record.electedAt ?? .distantFuture
+                    && $0.until ?? .distantFuture >= record.lostAt
+            }
+        }
+        election.basis = basis
         let end = record.electedAt ?? span.upperBound
         election.isSlowed = evidence.time.wasSlowed(from: record.lostAt, to: record.committedAt ?? end)
         let hasVictory = evidence.leaders.last { $0.term == record.term }?.won != nil
@@ -94,13 +101,13 @@ struct ElectionStory {
         }
         // A node that is cut off campaigns in vain all the time.
         let series = events.filter { event in
-            event.isCampaign && event.atMicroseconds <= end
-                && lanes.first { $0.member == event.node }?.state(at: event.atMicroseconds) != .cutOff
+            event.isCampaign && event.at <= end
+                && lanes.first { $0.member == event.node }?.state(at: event.at) != .cutOff
         }
         let requests = series.filter { $0.kind == .voteAsked }
-        election.detectedAt = series.first.map { max(record.lostAt, $0.atMicroseconds) }
+        election.detectedAt = series.first.map { max(record.lostAt, $0.at) }
         election.votingAt = election.detectedAt.flatMap { detectedAt in
-            (requests.first?.atMicroseconds ?? record.electedAt).map { max(detectedAt, $0) }
+            (requests.first?.at ?? record.electedAt).map { max(detectedAt, $0) }
         }
         let hasEnded = lanes.first { $0.member == record.previous }?.lossBefore(end).map { $0.state != .cutOff }
         election.vacantAt = hasEnded == true ? nil : election.detectedAt
@@ -117,6 +124,22 @@ struct ElectionStory {
         return election
     }
 
+    private var basis: Basis {
+        let source: Basis.Source = events.isEmpty ? .probe : events.contains { $0.origin != nil } ? .log : .stream
+        let isSeen = record.lostAfter != nil
+        return switch record.cause {
+        case .fault, .stopped(_, by: _?): Basis(.owner, isBeginningSeen: isSeen)
+        // A start without a last line only suggests a crash, and a process that is held up logs a slow disk too.
+        case _ where record.quote != nil:
+            Basis(
+                .log, isInferred: record.quote?.kind == .restart || record.quote?.kind.stall != nil,
+                isBeginningSeen: isSeen)
+        case .transfer, .steppedDown, .connectionLost, .firstLeader:
+            Basis(source, isInferred: source == .probe, isBeginningSeen: isSeen)
+        default: Basis(source, isInferred: true, isBeginningSeen: isSeen)
+        }
+    }
+
     /// A line that has a step of its own is not repeated. One from after the election does not prolong it.
     private func addingQuote(to steps: [Election.Step]) -> [Election.Step] {
         guard let quote = record.quote, ![.handOver, .higherTerm, .restart].contains(quote.kind) else { return steps }
@@ -128,10 +151,10 @@ struct ElectionStory {
     private func outline(_ outside: [ClusterEvent]) -> [Election.Step] {
         var steps = StepList(self).loss.map { [$0.step($0.text(""))] } ?? []
         // A port may have closed long before a hand-over.
-        let start = max(evidence.start(before: record.term), record.lostAt - 15_000_000)
-        for event in outside where event.at.microseconds > start && event.at.microseconds <= span.upperBound {
+        let start = max(evidence.start(before: record.term), record.lostAt.earlier(by: .seconds(15)))
+        for event in outside where event.at > start && event.at <= span.upperBound {
             let text = EventText(event)
-            steps.append(Election.Step(at: event.at.microseconds, glyph: text.glyph, tone: text.tone, text: text.long))
+            steps.append(Election.Step(at: event.at, glyph: text.glyph, tone: text.tone, text: text.long))
         }
         if let leader = record.leader, let at = record.electedAt {
             let text = "\(names[leader]) is seen to lead term \(record.term)"
@@ -163,9 +186,9 @@ struct ElectionStory {
     }
 
     /// The nodes that voted for a leader: those that it counted, or else those that reported their vote by then.
-    func supporters(of leader: MemberID, _ term: Term, until at: Int64) -> [MemberID] {
+    func supporters(of leader: MemberID, _ term: Term, until at: Moment) -> [MemberID] {
         var (counted, cast): ([MemberID], [MemberID]) = ([], [])
-        for event in events where event.term == term && event.atMicroseconds <= at {
+        for event in events where event.term == term && event.at <= at {
             if event.node == leader, case .voteReceived(let voter, true, false) = event.kind { counted.append(voter) }
             if case .voteCast(leader, false) = event.kind { cast.append(event.node) }
         }
@@ -180,41 +203,41 @@ struct ElectionStory {
         switch first.kind {
         case .leaderConnectionLost(let lost):
             let nodes = Array(series.filter { $0.kind == first.kind }.map(\.node).uniqued())
-            let after = first.atMicroseconds - record.lostAt
+            let after = first.at.since(record.lostAt)
             return "\(names.list(nodes)) saw the connection to \(names[lost]) break"
-                + (after > 0 ? " after \(Format.exact(after))" : "") + ": no timer had to run out"
+                + (after > .zero ? " after \(Format.exact(after))" : "") + ": no timer had to run out"
         case .electionTimeout(let after):
             var others: [String] = []
             for lane in lanes.sorted(by: { $0.name < $1.name }) {
                 guard lane.member != first.node, lane.member != record.previous,
-                    lane.state(at: first.atMicroseconds) == .follower,
-                    let left = timeLeft(lane.member, at: first.atMicroseconds, since: record.lostAt)
+                    lane.state(at: first.at) == .follower,
+                    let left = timeLeft(lane.member, at: first.at, since: record.lostAt)
                 else { continue }
-                let time = (left.isExact ? "" : "≈") + Format.exact(left.microseconds)
+                let time = (left.isExact ? "" : "≈") + Format.exact(left.time)
                 others.append(others.isEmpty ? "\(lane.name) had \(time) left" : "\(lane.name) \(time)")
             }
-            return "\(names[first.node])'s timer of \(Format.exact(after.microseconds)) fired first"
+            return "\(names[first.node])'s timer of \(Format.exact(after)) fired first"
                 + (others.isEmpty ? "" : " (\(others.joined(separator: ", ")))")
         default: return nil
         }
     }
 
-    private func timeLeft(_ node: MemberID, at: Int64, since lost: Int64) -> (microseconds: Int64, isExact: Bool)? {
-        let readings = (timers[node] ?? []).filter { $0.at <= at + 50_000 }
+    private func timeLeft(_ node: MemberID, at: Moment, since lost: Moment) -> (time: TimeSpan, isExact: Bool)? {
+        let readings = (timers[node] ?? []).filter { $0.at <= at.later(by: .milliseconds(50)) }
         // Read after the last heartbeat, so it is exact.
         if let reading = readings.last(where: { $0.at >= lost }) {
-            let left = reading.at + reading.left - at
-            return left > 0 ? (left, true) : nil
+            let left = reading.at.later(by: reading.left).since(at)
+            return left > .zero ? (left, true) : nil
         }
         // Read before the last heartbeat, which restarted the timer. So its start is known within a heartbeat.
         guard let length = readings.last?.length else { return nil }
-        let left = lost + length - at
-        return left > 0 ? (left, false) : nil
+        let left = lost.later(by: length).since(at)
+        return left > .zero ? (left, false) : nil
     }
 }
 
 struct TimerReading: Hashable, Sendable {
-    var at: Int64
-    var left: Int64
-    var length: Int64?
+    var at: Moment
+    var left: TimeSpan
+    var length: TimeSpan?
 }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Finds the end of a term in the members' own events: a transfer, the leader's resignation, and the followers that
@@ -9,13 +10,13 @@ struct EventAnalysis {
         /// Its first timeout, broken connection or vote.
         var event: RaftEvent
         /// Its last message from the leader. nil: not reported.
-        var contactAt: Int64?
+        var contactAt: Moment?
     }
 
     /// A follower's state may still name the leader for this long after it has given up.
-    private static let staleMicroseconds: Int64 = 1_000_000
+    private static let staleTime = TimeSpan.seconds(1)
     /// A follower grants a vote only after an election timeout without heartbeats. This is etcd's default, less a tick.
-    private static let leaseMicroseconds: Int64 = 900_000
+    private static let voteLease = TimeSpan.milliseconds(900)
 
     private let term: TermEnd
     let transfer: RaftEvent?
@@ -40,7 +41,7 @@ struct EventAnalysis {
         // Logs may name fewer voters than there are.
         let isLogged = all.allSatisfy { $0.event.origin != nil }
         let needed = max(isLogged ? 2 : 1, (term.evidence.voters.count + 1) / 2)
-        defections = Array(all.sorted { $0.event.atMicroseconds < $1.event.atMicroseconds }.prefix(needed))
+        defections = Array(all.sorted { $0.event.at < $1.event.at }.prefix(needed))
         isComplete = all.count >= needed
     }
 
@@ -58,8 +59,8 @@ struct EventAnalysis {
             }
         }
         guard let (event, target) = found, term.record.leader ?? target == target else { return nil }
-        let age = term.evidence.time.nodeMicroseconds(from: event.atMicroseconds, to: term.end)
-        return age < ElectionEvidence.seriesMicroseconds ? event : nil
+        let age = term.evidence.time.nodeTime(from: event.at, to: term.end)
+        return age < ElectionEvidence.seriesLength ? event : nil
     }
 
     private static func defection(of node: MemberID, in term: TermEnd) -> Defection? {
@@ -67,12 +68,12 @@ struct EventAnalysis {
         let poll = term.evidence.polls[node]?.last {
             $0.at <= term.end && $0.leader == term.leader && term.isOld($0.term)
         }
-        let timerStart = poll.flatMap { poll in poll.timerMicroseconds.map { time.start(of: $0, endingAt: poll.at) } }
-        let followedAt = poll.map { time.start(of: staleMicroseconds, endingAt: $0.sentAt) } ?? .min
+        let timerStart = poll.flatMap { poll in poll.timer.map { time.start(of: $0, endingAt: poll.at) } }
+        let followedAt = poll.map { time.start(of: staleTime, endingAt: $0.sentAt) } ?? .distantPast
         var found: Defection?
-        var brokenAt: Int64?
+        var brokenAt: Moment?
         for event in term.events where event.node == node {
-            let at = event.atMicroseconds
+            let at = event.at
             var contactAt = brokenAt ?? timerStart
             switch event.kind {
             case .leaderChanged(term.leader) where term.isOld(event.term):
@@ -82,12 +83,12 @@ struct EventAnalysis {
                 if event.origin != nil { brokenAt = event.kind == .peerLost(term.leader) ? brokenAt ?? at : nil }
                 continue
             case .electionTimeout(let after):
-                if event.origin == nil { contactAt = time.start(of: after.microseconds, endingAt: at) }
+                if event.origin == nil { contactAt = time.start(of: after, endingAt: at) }
             case .leaderConnectionLost(term.leader): contactAt = at
             case .voteCast(let candidate, _), .voteRefused(let candidate, _, ConsensusLog.logBehind):
                 guard candidate != term.leader || !term.isOld(event.term) else { continue }
                 // A member that wakes up answers old requests, and does not log that it still follows its leader.
-                if event.origin != nil, term.end - at > ElectionEvidence.seriesMicroseconds { continue }
+                if event.origin != nil, term.end.since(at) > ElectionEvidence.seriesLength { continue }
             default: continue
             }
             if found == nil, at > followedAt { found = Defection(event: event, contactAt: contactAt) }
@@ -96,21 +97,21 @@ struct EventAnalysis {
     }
 
     /// The time from which the leader certainly had no majority.
-    var deposedAt: Int64? {
+    var deposedAt: Moment? {
         // With logs missing, the winner's last campaign is the first proof.
-        let recent = term.evidence.time.start(of: ElectionEvidence.seriesMicroseconds, endingAt: term.end)
-        let campaign = term.events.last { $0.isCampaign && $0.node == term.record.leader && $0.atMicroseconds > recent }
+        let recent = term.evidence.time.start(of: ElectionEvidence.seriesLength, endingAt: term.end)
+        let campaign = term.events.last { $0.isCampaign && $0.node == term.record.leader && $0.at > recent }
         let decisive = isComplete ? defections.last?.event : campaign
         let first = decisive.map { decisive in
-            let span = decisive.earliest - Self.leaseMicroseconds...decisive.atMicroseconds
-            let timeout = term.events.first { $0.origin != nil && $0.isTimeout && span.contains($0.atMicroseconds) }
+            let span = decisive.earliest.earlier(by: Self.voteLease)...decisive.at
+            let timeout = term.events.first { $0.origin != nil && $0.isTimeout && span.contains($0.at) }
             return timeout ?? decisive
         }
-        return [first, resignation].compactMap { $0?.atMicroseconds }.min()
+        return [first, resignation].compactMap { $0?.at }.min()
     }
 
     /// The leader's last contact with a majority. nil: not reported.
-    var contactAt: Int64? {
+    var contactAt: Moment? {
         // A log has only broken connections. A follower without one lost the leader at an unknown time.
         guard !defections.contains(where: { $0.contactAt == nil && $0.event.origin != nil }) else { return nil }
         return defections.compactMap(\.contactAt).max()

@@ -2,11 +2,11 @@ import Algorithms
 import QuarterdeckModel
 
 /// The frames that the nodes have reported, and the facts that follow from two frames of one node.
-/// Times are wall microseconds since 1970. All lists are bounded.
+/// All lists are bounded.
 package struct FrameHistory: Hashable, Sendable {
     /// The end of a node's log, which the node has dropped.
     package struct Loss: Hashable, Sendable {
-        package var at: Int64
+        package var at: Moment
         package var node: MemberID
         package var indexes: ClosedRange<UInt64>
         /// The last frame that had the entries.
@@ -17,7 +17,7 @@ package struct FrameHistory: Hashable, Sendable {
 
     /// A vote or pre-vote that a node refused, because the candidate's log is behind its own.
     package struct ShortLog: Hashable, Sendable {
-        package var at: Int64
+        package var at: Moment
         package var voter: MemberID
         package var candidate: MemberID
         /// The last entries of both. The candidate's is nil if its request was not reported.
@@ -26,7 +26,7 @@ package struct FrameHistory: Hashable, Sendable {
     }
 
     struct Drop: Hashable, Sendable {
-        var at: Int64
+        var at: Moment
         var message: FrameMessage
     }
 
@@ -45,11 +45,11 @@ package struct FrameHistory: Hashable, Sendable {
     package var isEmpty: Bool { tracks.isEmpty }
 
     /// - Parameter elections: the times whose frames stay when the limit is reached.
-    mutating func take(_ new: NodeFrame, elections: () -> [ClosedRange<Int64>]) {
+    mutating func take(_ new: NodeFrame, elections: () -> [ClosedRange<Moment>]) {
         var frame = new
         if let last = tracks[frame.node]?.last {
             // A clock that was set back must not break the order.
-            frame.atMicroseconds = max(frame.atMicroseconds, last.atMicroseconds)
+            frame.at = max(frame.at, last.at)
             if frame.entries.isEmpty { frame.entries = Self.entries(of: last, in: frame) }
             // Equal lists share their memory.
             if frame.entries == last.entries { frame.entries = last.entries }
@@ -65,7 +65,7 @@ package struct FrameHistory: Hashable, Sendable {
 
     mutating func take(_ time: ClusterTime) {
         for message in time.dropped {
-            drops.append(Drop(at: time.atMicroseconds, message: message), limit: Self.factLimit)
+            drops.append(Drop(at: time.at, message: message), limit: Self.factLimit)
         }
     }
 
@@ -75,22 +75,22 @@ package struct FrameHistory: Hashable, Sendable {
     }
 
     /// The node's newest frame at this time, and the frame after it.
-    func frames(of node: MemberID, at: Int64) -> (frame: NodeFrame, next: NodeFrame?)? {
+    func frames(of node: MemberID, at: Moment) -> (frame: NodeFrame, next: NodeFrame?)? {
         guard let track = tracks[node] else { return nil }
-        let end = track.partitioningIndex { $0.atMicroseconds > at }
+        let end = track.partitioningIndex { $0.at > at }
         return end == 0 ? nil : (track[end - 1], end < track.count ? track[end] : nil)
     }
 
     /// Drops the old frames between elections, and then the oldest ones. An election keeps the last frame before it.
-    private static func thinned(_ track: [NodeFrame], keeping elections: [ClosedRange<Int64>]) -> [NodeFrame] {
+    private static func thinned(_ track: [NodeFrame], keeping elections: [ClosedRange<Moment>]) -> [NodeFrame] {
         var kept: [NodeFrame] = []
         var omitted = 0
         var spans = elections.sorted { $0.lowerBound < $1.lowerBound }[...]
         for index in track.indices {
             var frame = track[index]
-            spans = spans.drop { $0.upperBound < frame.atMicroseconds }
+            spans = spans.drop { $0.upperBound < frame.at }
             let isRecent = index >= track.count - recentFrames
-            guard isRecent || spans.first.map({ $0.lowerBound <= track[index + 1].atMicroseconds }) ?? false else {
+            guard isRecent || spans.first.map({ $0.lowerBound <= track[index + 1].at }) ?? false else {
                 omitted += frame.omittedMessages + frame.messages.count
                 continue
             }
@@ -120,7 +120,7 @@ package struct FrameHistory: Hashable, Sendable {
         guard let first else { return nil }
         let isReplaced = first <= new.lastIndex && new.leader != .none
         return Loss(
-            at: new.atMicroseconds, node: new.node, indexes: first...old.lastIndex, before: old,
+            at: new.at, node: new.node, indexes: first...old.lastIndex, before: old,
             leader: isReplaced ? new.leader : nil)
     }
 
@@ -128,7 +128,7 @@ package struct FrameHistory: Hashable, Sendable {
         frame.messages.compactMap { reply in
             guard reply.from == frame.node, case .voteReply(_, .logBehind?) = reply.kind else { return nil }
             var refusal = ShortLog(
-                at: frame.atMicroseconds, voter: frame.node, candidate: reply.to,
+                at: frame.at, voter: frame.node, candidate: reply.to,
                 voterEnd: EntryID(index: frame.lastIndex, term: frame.term(at: frame.lastIndex) ?? .zero))
             for request in frame.messages where request.from == reply.to {
                 guard case .voteRequest(_, let index, let term) = request.kind else { continue }

@@ -1,25 +1,27 @@
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Chooses the line of the logs that shows why a leader was lost. It may come after the election: a stalled member
 /// logs its stall only when that is over.
 struct LoggedCause {
     /// The logs' clocks may differ by this much after `LogMerger` has aligned them.
-    private static let slackMicroseconds: Int64 = 300_000
+    private static let clockSlack = TimeSpan.milliseconds(300)
     /// The followers' timers run for up to two election timeouts, and a leader needs as long to miss its quorum.
-    private static let timerMicroseconds: Int64 = 2_500_000
+    private static let timerLength = TimeSpan.milliseconds(2_500)
     /// How far back the leader's last words may be, if its own election is not known.
-    private static let recentMicroseconds: Int64 = 60_000_000
+    private static let lookBack = TimeSpan.seconds(60)
 
     private let term: TermEnd
     /// The time from which the leader certainly did not lead.
-    private let endedAt: Int64
+    private let endedAt: Moment
     /// About the leader, in order of time.
-    private let remarks: [RaftEvent]
+    private let remarks: [Remark]
 
-    init(_ term: TermEnd, endedAt: Int64) {
+    init(_ term: TermEnd, endedAt: Moment) {
         self.term = term
         self.endedAt = endedAt
-        let start = term.record.fromTerm == nil || term.start == .min ? endedAt - Self.recentMicroseconds : term.start
+        let start =
+            term.record.fromTerm == nil || term.start == .distantPast ? endedAt.earlier(by: Self.lookBack) : term.start
         remarks = term.evidence.remarks(after: max(start, term.start)).filter { $0.node == term.leader }
     }
 
@@ -29,11 +31,9 @@ struct LoggedCause {
         case .fault, .stopped(_, by: _?), .firstLeader: return
         default: break
         }
-        guard let event = ending ?? (record.isHandOver == true ? handOver : failure(record.cause)),
-            var quote = event.remark
-        else { return }
-        quote.writer = event.writer
-        quote.at = quote.at.map { _ in event.atMicroseconds }
+        guard let quote = (ending ?? (record.isHandOver == true ? handOver : failure(record.cause)))?.line else {
+            return
+        }
         record.quote = quote
         switch quote.kind {
         case .stopSignal: record.cause = .stopped(term.leader, by: nil)
@@ -47,29 +47,29 @@ struct LoggedCause {
     }
 
     /// A leader that stops, fails or is removed says so before the others notice.
-    private var ending: RaftEvent? {
-        let endings = remarks.filter { event in
-            guard event.atMicroseconds <= endedAt + Self.slackMicroseconds else { return false }
-            return [.fatal, .stopSignal, .removed].contains(event.remark?.kind)
+    private var ending: Remark? {
+        let endings = remarks.filter { remark in
+            guard remark.at <= endedAt.later(by: Self.clockSlack) else { return false }
+            return [.fatal, .stopSignal, .removed].contains(remark.kind)
         }
         // All members log a removal.
-        return endings.first { $0.writer == term.leader && $0.remark?.kind == endings[0].remark?.kind } ?? endings.first
+        return endings.first { $0.line.writer == term.leader && $0.kind == endings[0].kind } ?? endings.first
     }
 
-    private var handOver: RaftEvent? {
+    private var handOver: Remark? {
         let lines = remarks.filter {
-            $0.remark?.kind == .handOver && $0.atMicroseconds <= term.end + Self.slackMicroseconds
+            $0.kind == .handOver && $0.at <= term.end.later(by: Self.clockSlack)
         }
         // The line about its start names the successor, and the one about its end follows the victory.
-        return lines.last { $0.atMicroseconds <= term.end } ?? lines.first
+        return lines.last { $0.at <= term.end } ?? lines.first
     }
 
-    private func failure(_ mechanism: ElectionRecord.Cause) -> RaftEvent? {
+    private func failure(_ mechanism: ElectionRecord.Cause) -> Remark? {
         if let stall { return stall }
         // The leader's first words about its loss decide.
-        let since = endedAt - Self.timerMicroseconds
-        let next = remarks.first { $0.atMicroseconds >= since && $0.remark?.kind.stallMicroseconds == nil }
-        switch next?.remark?.kind {
+        let since = endedAt.earlier(by: Self.timerLength)
+        let next = remarks.first { $0.at >= since && $0.kind.stall == nil }
+        switch next?.kind {
         case .lostQuorum: return next
         case .higherTerm: return mechanism == .steppedDown(term.leader, ConsensusLog.higherTerm) ? next : nil
         case .restart: return next.flatMap { isCrash(before: $0) ? $0 : nil }
@@ -78,19 +78,21 @@ struct LoggedCause {
     }
 
     /// A stall while the followers waited. etcd blames the disk for late heartbeats, but has not measured it.
-    private var stall: RaftEvent? {
-        let stalls = remarks.filter { event in
-            guard let length = event.remark?.kind.stallMicroseconds else { return false }
-            return event.atMicroseconds - length <= endedAt && event.atMicroseconds >= endedAt - Self.timerMicroseconds
+    private var stall: Remark? {
+        let stalls = remarks.filter { remark in
+            guard let length = remark.kind.stall else { return false }
+            return remark.at.earlier(by: length) <= endedAt && remark.at >= endedAt.earlier(by: Self.timerLength)
         }
-        return stalls.first { if case .slowDisk = $0.remark?.kind { true } else { false } } ?? stalls.first
+        let disk = stalls.first {
+            $0.kind.isAboutDisk && DiskRule().verdict(on: .stall($0.kind.stall ?? .zero)) != .notSlow
+        }
+        return disk ?? stalls.first { !$0.kind.isAboutDisk }
     }
 
     /// A log that begins with the start does not show how the run before it ended.
-    private func isCrash(before start: RaftEvent) -> Bool {
-        let before = term.evidence.events(
-            after: term.start == .min ? .min : term.start - 1, until: start.atMicroseconds - 1)
+    private func isCrash(before start: Remark) -> Bool {
+        let before = term.evidence.events(after: term.start.justBefore, until: start.at.justBefore)
         guard let last = before.last(where: { $0.writer == term.leader }) else { return false }
-        return last.atMicroseconds <= endedAt
+        return last.at <= endedAt
     }
 }

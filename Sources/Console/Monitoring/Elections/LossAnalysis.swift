@@ -1,3 +1,5 @@
+import Base
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Combines the analyses of a term's end into the time of the loss and its cause.
@@ -6,14 +8,14 @@ import QuarterdeckModel
 /// contact between the two is the measured time. Otherwise the bounds are the result.
 struct LossAnalysis {
     /// The owner of a process may learn of its end this much later than its peers do.
-    private static let noticeMicroseconds: Int64 = 300_000
+    private static let noticeDelay = TimeSpan.milliseconds(300)
     /// Messages that were under way at a fault may still commit within this time.
-    private static let drainMicroseconds: Int64 = 1_000_000
+    private static let drainTime = TimeSpan.seconds(1)
     /// A stopping etcd closes its client port, waits up to 7 s for open calls, hands over, and then exits.
-    private static let shutdownMicroseconds: ClosedRange<Int64> = -15_000_000...3_000_000
+    private static let shutdownTime: ClosedRange<TimeSpan> = .seconds(-15) ... .seconds(3)
     /// Followers wait for an election timeout, a second by default, unless the leader hands over. So an outage within
     /// these bounds was a hand-over. The upper one allows for the jitter of the polls.
-    private static let handOverMicroseconds: (atLeast: Int64, atMost: Int64) = (300_000, 1_050_000)
+    private static let handOverOutage = (atLeast: TimeSpan.milliseconds(300), atMost: TimeSpan.milliseconds(1_050))
 
     private let term: TermEnd
     let polled: PollAnalysis
@@ -28,15 +30,16 @@ struct LossAnalysis {
         (self.term, self.polled, self.reported) = (term, polled, reported)
         let latest = reported.deposedAt ?? term.end
         // The followers' timers run for up to two election timeouts after a fault has ended.
-        let felt = reported.contactAt ?? polled.stalledAt ?? latest - 2_000_000
-        func loss(by limit: Int64, trustsConsole: Bool) -> QuorumLoss? {
+        let felt = reported.contactAt ?? polled.stalledAt ?? latest.earlier(by: .seconds(2))
+        func loss(by limit: Moment, trustsConsole: Bool) -> QuorumLoss? {
             guard let loss = QuorumLoss.last(in: term, by: limit, trustsConsole: trustsConsole) else { return nil }
-            let refutedAt = loss.since + (trustsConsole ? 0 : Self.drainMicroseconds)
-            return loss.until ?? .max > felt && polled.aliveAt ?? .min <= min(refutedAt, loss.until ?? .max)
+            let refutedAt = loss.since.later(by: trustsConsole ? .zero : Self.drainTime)
+            return loss.until ?? .distantFuture > felt
+                && polled.aliveAt ?? .distantPast <= min(refutedAt, loss.until ?? .distantFuture)
                 ? loss : nil
         }
-        certainLoss = loss(by: latest + Self.noticeMicroseconds, trustsConsole: false)
-        likelyLoss = loss(by: term.end + Self.noticeMicroseconds, trustsConsole: true)
+        certainLoss = loss(by: latest.later(by: Self.noticeDelay), trustsConsole: false)
+        likelyLoss = loss(by: term.end.later(by: Self.noticeDelay), trustsConsole: true)
     }
 
     // MARK: The time
@@ -45,7 +48,7 @@ struct LossAnalysis {
         let span = min(term.start, term.end)...term.end
         if let measured {
             record.lostAt = measured.upperBound.clamped(to: span)
-            record.lostAfter = max(measured.lowerBound, min(polled.aliveAt ?? .min, measured.upperBound))
+            record.lostAfter = max(measured.lowerBound, min(polled.aliveAt ?? .distantPast, measured.upperBound))
                 .clamped(to: span)
             return
         }
@@ -57,43 +60,45 @@ struct LossAnalysis {
         ]
         let earliest = proofs.compactMap(\.self).max()
         let vacancy = term.evidence.vacancies.last { $0 > term.start && $0 <= term.end }
-        let signs = [polled.stalledAt, missed?.since, vacancy].compactMap(\.self).filter { $0 > earliest ?? .min }
-        record.lostAt = min(signs.min() ?? .max, reported.deposedAt ?? .max).clamped(to: span)
+        let signs = [polled.stalledAt, missed?.since, vacancy].compactMap(\.self).filter {
+            $0 > earliest ?? .distantPast
+        }
+        record.lostAt = min(signs.min() ?? .distantFuture, reported.deposedAt ?? .distantFuture).clamped(to: span)
         record.lostAfter = earliest.flatMap { $0 < record.lostAt ? $0 : nil }
         record.stalledAt = polled.stalledAt.flatMap { span.contains($0) ? $0 : nil }
     }
 
-    private var measured: ClosedRange<Int64>? {
-        if let transfer = reported.transfer { return transfer.earliest...transfer.atMicroseconds }
-        let (aliveAt, deposedAt) = (polled.aliveAt ?? .min, reported.deposedAt ?? term.end)
+    private var measured: ClosedRange<Moment>? {
+        if let transfer = reported.transfer { return transfer.earliest...transfer.at }
+        let (aliveAt, deposedAt) = (polled.aliveAt ?? .distantPast, reported.deposedAt ?? term.end)
         if let loss = certainLoss {
             let noticed = term.events.first {
                 ($0.kind == .leaderConnectionLost(leader: term.leader) || $0.kind == .peerLost(term.leader))
-                    && $0.atMicroseconds >= max(loss.since - Self.noticeMicroseconds, loss.trigger.mark?.at ?? .min)
+                    && $0.at >= max(loss.since.earlier(by: Self.noticeDelay), loss.trigger.mark?.at ?? .distantPast)
             }
             let effect = loss.trigger.absence == nil ? max(loss.since, aliveAt) : loss.since
-            let at = min(effect, noticed?.atMicroseconds ?? effect, deposedAt)
+            let at = min(effect, noticed?.at ?? effect, deposedAt)
             return at...at
         }
         if let contactAt = reported.contactAt, contactAt <= deposedAt {
             // A connection may break while the leader works, or long after it has hung.
             let isPossible =
-                contactAt + Self.noticeMicroseconds >= aliveAt
-                && contactAt - Self.noticeMicroseconds <= polled.stalledAt ?? .max
+                contactAt.later(by: Self.noticeDelay) >= aliveAt
+                && contactAt.earlier(by: Self.noticeDelay) <= polled.stalledAt ?? .distantFuture
             let at = min(max(contactAt, aliveAt), deposedAt)
             if isPossible || reported.defections.allSatisfy({ $0.event.origin == nil }) { return at...at }
         }
-        guard let event = reported.resignation, event.origin == nil, event.atMicroseconds == deposedAt else {
+        guard let event = reported.resignation, event.origin == nil, event.at == deposedAt else {
             return nil
         }
         return deposedAt...deposedAt
     }
 
     /// The user's request for a transfer.
-    private var request: Int64? {
+    private var request: Moment? {
         term.evidence.requests.last {
             $0 > term.start && $0 <= term.end
-                && term.evidence.time.nodeMicroseconds(from: $0, to: term.end) < ElectionEvidence.seriesMicroseconds
+                && term.evidence.time.nodeTime(from: $0, to: term.end) < ElectionEvidence.seriesLength
         }
     }
 
@@ -103,7 +108,7 @@ struct LossAnalysis {
     func explain(_ record: inout ElectionRecord) {
         record.isHandOver = isHandOver(record)
         record.cause = record.isHandOver == true ? handOverCause : failureCause(record)
-        let endedAt = min(reported.transfer?.atMicroseconds ?? .max, reported.deposedAt ?? record.lostAt)
+        let endedAt = min(reported.transfer?.at ?? .distantFuture, reported.deposedAt ?? record.lostAt)
         LoggedCause(term, endedAt: endedAt).explain(&record)
     }
 
@@ -111,17 +116,18 @@ struct LossAnalysis {
         if reported.transfer != nil { return true }
         // A transfer needs neither a timer nor a pre-vote.
         let hasCampaigned = term.events.contains { event in
-            guard event.atMicroseconds >= record.lostAt - Self.noticeMicroseconds else { return false }
+            guard event.at >= record.lostAt.earlier(by: Self.noticeDelay) else { return false }
             if let response = event.response { return response.isPreVote && response.candidate == record.leader }
             return event.node == record.leader && event.isCampaign && event.kind != .voteAsked
         }
         let isForced = certainLoss.map { $0.trigger.mark?.fault != .stop(term.leader) } ?? false
         if hasCampaigned || isForced || record.leader ?? term.leader == term.leader { return false }
-        let (least, most) = (record.outage?.atLeast ?? 0, record.outage?.atMost ?? .max)
-        let isShort = most <= Self.handOverMicroseconds.atMost + polled.roundTripMicroseconds
-        guard least < Self.handOverMicroseconds.atLeast else { return request != nil && isShort }
+        let least = record.outage?.atLeast ?? .zero
+        let most = record.outage?.atMost ?? .forever
+        let isShort = most <= Self.handOverOutage.atMost + polled.roundTrip
+        guard least < Self.handOverOutage.atLeast else { return request != nil && isShort }
         guard record.fromTerm?.next == record.term else { return nil }
-        let hasLedWhileClosed = shutdown.map { polled.aliveAt ?? .min > $0.since } ?? false
+        let hasLedWhileClosed = shutdown.map { polled.aliveAt ?? .distantPast > $0.since } ?? false
         let wasOrderly = polled.followsAtOnce || shutdown != nil
         return request != nil || isShort && wasOrderly || hasLedWhileClosed ? true : nil
     }
@@ -129,8 +135,9 @@ struct LossAnalysis {
     /// The leader's absence that began around the election.
     private var shutdown: ElectionEvidence.Absence? {
         term.evidence.absences.first {
-            $0.node == term.leader && ($0.state == .down || $0.state == .unknown) && $0.until ?? .max > term.end
-                && Self.shutdownMicroseconds.contains($0.since - term.end)
+            $0.node == term.leader && ($0.state == .down || $0.state == .unknown)
+                && $0.until ?? .distantFuture > term.end
+                && Self.shutdownTime.contains($0.since.since(term.end))
         }
     }
 
@@ -138,7 +145,7 @@ struct LossAnalysis {
         if let stop = term.faults.last(where: { $0.mark.fault == .stop(term.leader) }) {
             return .stopped(term.leader, by: stop.mark.by)
         }
-        let later = term.evidence.events(after: term.end, until: term.end + Self.shutdownMicroseconds.upperBound)
+        let later = term.evidence.events(after: term.end, until: term.end.later(by: Self.shutdownTime.upperBound))
         let hasEnded = shutdown != nil || later.contains { $0.origin != nil && $0.kind == .peerLost(term.leader) }
         if hasEnded, request == nil { return .stopped(term.leader, by: nil) }
         if case .transferStarted(let target) = reported.transfer?.kind {
@@ -158,13 +165,13 @@ struct LossAnalysis {
             // The first poll of a dead member finds a broken connection, and only the next one a closed port.
             let isDown = term.evidence.absences.contains {
                 $0.node == term.leader && $0.state == .down && $0.since >= trigger.since
-                    && $0.since <= term.end + Self.noticeMicroseconds
+                    && $0.since <= term.end.later(by: Self.noticeDelay)
             }
             if isOfLeader { return isDown ? .died(term.leader) : .silent(term.leader) }
         }
         let noticedAt = reported.deposedAt ?? term.end
         let fault = term.faults.last {
-            $0.mark.fault.touches(term.leader) && $0.mark.at <= noticedAt && $0.until ?? .max > record.lostAt
+            $0.mark.fault.touches(term.leader) && $0.mark.at <= noticedAt && $0.until ?? .distantFuture > record.lostAt
         }
         if let fault { return cause(fault.mark) }
         if let event = reported.resignation, event.earliest <= noticedAt {
@@ -172,9 +179,9 @@ struct LossAnalysis {
                 if case .steppedDown(let reason) = other.kind { return .steppedDown(term.leader, reason) }
             }
             // A leader begins as a follower of its own term after a restart.
-            let at: Int64 = event.atMicroseconds
-            let hasLoggedStart: Bool = term.evidence.remarks(after: at - ElectionEvidence.seriesMicroseconds)
-                .contains { $0.node == term.leader && $0.remark?.kind == .restart && $0.atMicroseconds <= at }
+            let at: Moment = event.at
+            let hasLoggedStart: Bool = term.evidence.remarks(after: at.earlier(by: ElectionEvidence.seriesLength))
+                .contains { $0.node == term.leader && $0.kind == .restart && $0.at <= at }
             let isRestart = term.isOld(event.term) && (event.origin == nil || record.fromTerm != nil || hasLoggedStart)
             return isRestart ? .died(term.leader) : .steppedDown(term.leader, ConsensusLog.higherTerm)
         }
@@ -182,7 +189,7 @@ struct LossAnalysis {
             $0.event.origin == nil ? $0.event.kind == .leaderConnectionLost(leader: term.leader) : record.isLossMeasured
         }
         if isBroken { return .connectionLost(term.leader) }
-        if let timeout = term.events.first(where: { $0.isTimeout && $0.atMicroseconds >= record.lostAt }) {
+        if let timeout = term.events.first(where: { $0.isTimeout && $0.at >= record.lostAt }) {
             return .timer(timeout.node)
         }
         return record.stalledAt != nil && record.isHandOver == false ? .stalled(term.leader) : .unknown

@@ -3,14 +3,14 @@ import QuarterdeckModel
 /// A time in which no write of this console succeeded.
 package struct Outage: Hashable, Sendable {
     var since: Moment
-    package var milliseconds: Int64
+    var length: TimeSpan
 
-    package init(since: Moment, milliseconds: Int64) {
+    package init(since: Moment, length: TimeSpan) {
         self.since = since
-        self.milliseconds = milliseconds
+        self.length = length
     }
 
-    package var until: Moment { since.advanced(byMilliseconds: milliseconds) }
+    var until: Moment { since.later(by: length) }
 }
 
 package enum OutageNews: Hashable, Sendable {

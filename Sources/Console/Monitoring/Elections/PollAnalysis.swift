@@ -1,4 +1,5 @@
 import Algorithms
+import Base
 import QuarterdeckModel
 
 /// Bounds the end of a term from outside: by the members' commit indices, and by the reads that succeeded.
@@ -10,12 +11,12 @@ struct PollAnalysis {
 
     private let term: TermEnd
     /// The leader had a quorum at some time after this.
-    private(set) var aliveAt: Int64?
+    private(set) var aliveAt: Moment?
     private(set) var hasSteadyWrites = false
     /// When a poll first showed the commit index at which steady writes stopped.
-    private(set) var stalledAt: Int64?
+    private(set) var stalledAt: Moment?
     /// When a poll first showed a commit of the new term.
-    private(set) var resumedAt: Int64?
+    private(set) var resumedAt: Moment?
 
     init(_ term: TermEnd) {
         self.term = term
@@ -38,13 +39,14 @@ struct PollAnalysis {
         resumedAt = new.lazy.filter { $0.commit > commit }.map(\.at).min()
 
         let steady = rises.filter { $0.count > Self.steadyCount }.max { $0[0].at < $1[0].at }
-        guard let steady, let last = steady.last, aliveAt ?? seenAt <= seenAt || undecidedAt - seenAt < 500_000 else {
+        let isLast = aliveAt ?? seenAt <= seenAt
+        guard let steady, let last = steady.last, isLast || undecidedAt.since(seenAt) < .milliseconds(500) else {
             return
         }
-        let interval = (last.at - steady[0].at) / Int64(Self.steadyCount)
-        hasSteadyWrites = seenAt - last.at <= 2 * interval
+        let interval = last.at.since(steady[0].at) / .init(Self.steadyCount)
+        hasSteadyWrites = seenAt.since(last.at) <= interval * 2
         let confirmedAt = old.compactMap(\.last?.sentAt).max() ?? seenAt
-        guard hasSteadyWrites, aliveAt ?? seenAt <= seenAt, confirmedAt - seenAt > interval / 2 else { return }
+        guard hasSteadyWrites, isLast, confirmedAt.since(seenAt) > interval / 2 else { return }
         // The clients may have finished their work just before a hand-over.
         let haveReturned = Set(new.map(\.commit)).count > Self.steadyCount
         if haveReturned || !followsAtOnce { stalledAt = seenAt }
@@ -63,33 +65,31 @@ struct PollAnalysis {
     }
 
     /// The old leader's last response before the election.
-    var respondedAt: Int64? {
+    var respondedAt: Moment? {
         term.evidence.polls[term.leader]?.last { $0.at <= term.end && $0.leader == term.leader }?.sentAt
     }
 
     /// Whether the old leader named its successor when it was next asked, as it does after a hand-over.
     var followsAtOnce: Bool {
         let next = term.evidence.polls[term.leader]?.first { $0.sentAt > term.end || $0.term >= term.record.term }
-        return next.map { $0.leader == term.record.leader && $0.at - term.end < 1_000_000 } ?? false
+        return next.map { $0.leader == term.record.leader && $0.at.since(term.end) < .seconds(1) } ?? false
     }
 
     /// The shortest round trip of a poll. Every upper bound from outside includes it.
-    var roundTripMicroseconds: Int64 {
-        term.evidence.polls.values.joined().lazy.map { $0.at - $0.sentAt }.min() ?? 0
-    }
+    var roundTrip: TimeSpan { term.evidence.polls.values.joined().lazy.map { $0.at.since($0.sentAt) }.min() ?? .zero }
 
     func outage(of record: ElectionRecord) -> Estimate? {
         guard let resumedAt, let electedAfter = record.electedAfter else { return nil }
         // A leader that never committed has not ended the outage before it.
         let earlierStall = stalledAt.flatMap { $0 < term.start ? $0 : nil }
-        let least = electedAfter - (earlierStall ?? record.lostAt)
+        let least = electedAfter.since(earlierStall ?? record.lostAt)
         guard let start = earlierStall == nil ? record.lostAfter : aliveAt else {
             return Estimate(atLeast: least, atMost: nil)
         }
         // An outage cannot contain a whole read that succeeded.
         let reads = term.evidence.reads.filter { $0.lowerBound > start && $0.upperBound < resumedAt }
         let proofs = [start...start] + reads + [resumedAt...resumedAt]
-        let most = proofs.adjacentPairs().map { $1.upperBound - $0.lowerBound }.max() ?? 0
-        return Estimate(atLeast: least, atMost: max(most, least + 1))
+        let most = proofs.adjacentPairs().map { $1.upperBound.since($0.lowerBound) }.max() ?? .zero
+        return Estimate(atLeast: least, atMost: max(most, least + .microseconds(1)))
     }
 }

@@ -11,13 +11,13 @@ struct StepDraft {
         case other
     }
 
-    var at: Int64
+    var at: Moment
     var glyph: Unicode.Scalar
     var tone: EventTone
     var nodes: [MemberID]
     /// Gets the names of `nodes`.
     var text: (String) -> String
-    var lastAt: Int64?
+    var lastAt: Moment?
     var kind = Kind.other
     /// Replaces `text` in the summary.
     var summary: String?
@@ -46,7 +46,7 @@ extension [StepDraft] {
                 let clause = "; \(Format.list(voters)) \(verb)" + (refusal == nil && !isPreVote ? " for it" : "")
                 steps[line].shortText = (steps[line].shortText ?? steps[line].text) + clause
                 steps[line].text += clause + (refusal.map { ": \($0)" } ?? "")
-                steps[line].lastAt = Swift.max(steps[line].lastAt ?? .min, draft.lastAt ?? draft.at)
+                steps[line].lastAt = Swift.max(steps[line].lastAt ?? .distantPast, draft.lastAt ?? draft.at)
                 continue
             }
             if case .request = draft.kind { requests.append((draft.kind, steps.count)) }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Writes the steps of an election.
@@ -68,7 +69,7 @@ struct StepList {
     private var tenure: String {
         let since = story.evidence.leaders.last { $0.term == record.fromTerm }?.won?.upperBound
         guard let since, record.lostAt > since else { return "" }
-        return " for \(Format.span(milliseconds: (record.lostAt - since) / 1_000))"
+        return " for \(Format.span(record.lostAt.since(since)))"
     }
 
     /// A fault has the time of its request. The one that ended the term appears at the time of its effect.
@@ -76,7 +77,7 @@ struct StepList {
         let (names, record) = (names, record)
         func words(_ mark: FaultMark) -> String { FaultText.cause(mark.fault) { names[$0] } }
         let cause = story.evidence.marks.last { mark in
-            guard mark.isOn, (0...1_000_000).contains(record.lostAt - mark.at) else { return false }
+            guard mark.isOn, (mark.at...mark.at.later(by: .seconds(1))).contains(record.lostAt) else { return false }
             return record.cause == .fault(words(mark), by: mark.by)
                 || mark.fault.downNode.map(record.cause.stoppedNodes.contains) == true
         }
@@ -96,14 +97,14 @@ struct StepList {
     // MARK: Events
 
     private mutating func add(_ event: RaftEvent) {
-        let (at, names) = (max(event.atMicroseconds, record.lostAt), names)
+        let (at, names) = (max(event.at, record.lostAt), names)
         let node = names[event.node]
         switch event.kind {
         // No timer runs out by itself while the time is held.
-        case .electionTimeout where story.evidence.time.mode(atMicroseconds: at) == .held:
+        case .electionTimeout where story.evidence.time.mode(at: at) == .held:
             add(at, "▲", .warn, "You fired \(node)'s timer")
         case .electionTimeout(let after):
-            let length = event.origin == nil ? " (\(Format.exact(after.microseconds)))" : ""
+            let length = event.origin == nil ? " (\(Format.exact(after)))" : ""
             let summary = "\(node) gets no heartbeat, and its timer runs out"
             add(at, "▲", .warn, "\(node)'s timer fires" + length, summary: summary)
         case .peerLost(let peer) where event.origin == nil || peer != record.previous || at > record.electedAt ?? at:
@@ -113,9 +114,9 @@ struct StepList {
                 "\(Self.verb($0, "lose")) the connection to \(names[leader])"
             }
         case .diskStuck(let after):
-            add(at, "▲", .warn, "\(node)'s disk is stuck for \(Format.exact(after.microseconds))")
+            add(at, "▲", .warn, "\(node)'s disk is stuck for \(Format.exact(after))")
         case .diskRecovered(let after):
-            add(at, "▽", .ok, "\(node)'s disk works again after \(Format.exact(after.microseconds))")
+            add(at, "▽", .ok, "\(node)'s disk works again after \(Format.exact(after))")
         case .preVoteAsked, .voteAsked:
             let isPreVote = event.kind == .preVoteAsked
             let asks = "\(node) asks for \(isPreVote ? "pre-votes" : "votes")"
@@ -144,7 +145,7 @@ struct StepList {
             }
         case .transferAborted(let target): add(at, "✕", .warn, "\(node) gives up handing over to \(names[target])")
         case .leaderChanged(let leader)
-        where leader == record.leader && leader != event.node && at >= record.electedAt ?? .max:
+        where leader == record.leader && leader != event.node && at >= record.electedAt ?? .distantFuture:
             group("follows \(leader)", at, "●", .follower, event.node, .following) {
                 "\(Self.verb($0, "follow")) \(names[leader])"
             }
@@ -154,7 +155,7 @@ struct StepList {
         }
     }
 
-    private mutating func add(_ response: Response, refusal: String?, at: Int64) {
+    private mutating func add(_ response: Response, refusal: String?, at: Moment) {
         let (candidate, isPreVote) = (names[response.candidate], response.isPreVote)
         let key = "to \(response.candidate) \(isPreVote) \(response.term) \(refusal ?? "")"
         let kind = StepDraft.Kind.response(to: response.candidate, isPreVote: isPreVote, refusal: refusal)
@@ -168,7 +169,7 @@ struct StepList {
     }
 
     private mutating func addVictory(_ event: RaftEvent, votes: Int, of voters: Int) {
-        let (at, leads) = (event.atMicroseconds, "\(names[event.node]) leads term \(event.term)")
+        let (at, leads) = (event.at, "\(names[event.node]) leads term \(event.term)")
         guard voters > 0 else { return add(at, "♛", .leader, leads) }
         let supporters = story.supporters(of: event.node, event.term, until: at)
         // The leader counted fewer votes if some were still under way.
@@ -180,7 +181,7 @@ struct StepList {
 
     // MARK: Drafts
 
-    private static func draft(_ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) -> StepDraft {
+    private static func draft(_ at: Moment, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String) -> StepDraft {
         StepDraft(at: at, glyph: glyph, tone: tone, nodes: [], text: { _ in text })
     }
 
@@ -189,7 +190,7 @@ struct StepList {
     }
 
     private mutating func add(
-        _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String, _ kind: StepDraft.Kind = .other,
+        _ at: Moment, _ glyph: Unicode.Scalar, _ tone: EventTone, _ text: String, _ kind: StepDraft.Kind = .other,
         summary: String? = nil
     ) {
         var draft = Self.draft(at, glyph, tone, text)
@@ -199,7 +200,7 @@ struct StepList {
 
     /// The same event of several nodes is one line.
     private mutating func group(
-        _ key: String, _ at: Int64, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID,
+        _ key: String, _ at: Moment, _ glyph: Unicode.Scalar, _ tone: EventTone, _ node: MemberID,
         _ kind: StepDraft.Kind = .other, _ text: @escaping (String) -> String
     ) {
         guard let index = groups[key] else {

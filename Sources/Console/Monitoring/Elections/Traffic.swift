@@ -1,4 +1,5 @@
 import Algorithms
+import Base
 import QuarterdeckModel
 
 /// A message between two nodes, at the moment of a picture.
@@ -31,73 +32,73 @@ package struct Transit: Hashable, Sendable {
 
 extension ElectionHistory {
     /// The nodes' time after which a message without a report of its arrival is not shown any more.
-    private static let transitMicroseconds: Int64 = 1_000_000
+    private static let transitLimit = TimeSpan.seconds(1)
     /// The nodes' time for which a message is still shown after its end, so that one can read it in slow motion.
-    private static let afterglowMicroseconds: Int64 = 400_000
+    private static let afterglow = TimeSpan.milliseconds(400)
     /// The frames of a node that are searched, before and after the moment.
     private static let searchedFrames = 96
 
     private struct Sending {
-        var at: Int64
+        var at: Moment
         var message: FrameMessage
-        var end: (at: Int64, fate: Transit.Fate)?
+        var end: (at: Moment, fate: Transit.Fate)?
     }
 
     /// The messages on their way at a wall time, oldest first. Those that have just ended follow, newest first.
-    package func traffic(at: Int64) -> [Transit] {
+    package func traffic(at: Moment) -> [Transit] {
         var moving: [Transit] = []
-        var ended: [(at: Int64, transit: Transit)] = []
+        var ended: [(at: Moment, transit: Transit)] = []
         for sending in sendings(around: at) {
             if let end = sending.end, end.at <= at {
-                guard time.nodeMicroseconds(from: end.at, to: at) < Self.afterglowMicroseconds else { continue }
+                guard time.nodeTime(from: end.at, to: at) < Self.afterglow else { continue }
                 ended.append((end.at, Transit(message: sending.message, fate: end.fate)))
             } else if let fate = progress(of: sending, at: at) {
                 moving.append(Transit(message: sending.message, fate: fate))
             }
         }
-        if time.now.mode != .normal, at >= time.now.atMicroseconds { moving = flights(at: at) }
+        if time.now.mode != .normal, at >= time.now.at { moving = flights(at: at) }
         return moving + ended.sorted { $0.at > $1.at }.map(\.transit)
     }
 
     /// Slow motion keeps the messages itself, so its list is exact.
-    private func flights(at: Int64) -> [Transit] {
-        let passed = time.nodeMicroseconds(from: time.now.atMicroseconds, to: at)
+    private func flights(at: Moment) -> [Transit] {
+        let passed = time.nodeTime(from: time.now.at, to: at)
         return time.now.flights.map { flight in
-            let left = min(max(0, flight.leftMicroseconds - passed), ClusterTime.travelMicroseconds)
-            let percent = Int(100 - left * 100 / ClusterTime.travelMicroseconds)
+            let left = min(max(.zero, flight.left - passed), ClusterTime.travel)
+            let percent = 100 - (left * 100).count(of: ClusterTime.travel)
             return Transit(message: flight.message, fate: .onTheWay(percent: percent), flight: flight.id)
         }
     }
 
     /// nil: the message may have ended unseen.
-    private func progress(of sending: Sending, at: Int64) -> Transit.Fate? {
-        let passed = time.nodeMicroseconds(from: sending.at, to: at)
+    private func progress(of sending: Sending, at: Moment) -> Transit.Fate? {
+        let passed = time.nodeTime(from: sending.at, to: at)
         if let end = sending.end {
-            let whole = max(1, time.nodeMicroseconds(from: sending.at, to: end.at))
-            return .onTheWay(percent: Int(passed * 100 / whole))
+            let whole = max(.microseconds(1), time.nodeTime(from: sending.at, to: end.at))
+            return .onTheWay(percent: (passed * 100).count(of: whole))
         }
-        let later = nearFrames(of: sending.message.to, at: at).drop { $0.atMicroseconds < sending.at }
+        let later = nearFrames(of: sending.message.to, at: at).drop { $0.at < sending.at }
         let isSeen = later.allSatisfy { $0.omittedMessages == 0 }
         let isUp = lanes.first { $0.member == sending.message.to }?.state(at: at) != .down
-        return isSeen && isUp && passed < Self.transitMicroseconds ? .onTheWay(percent: nil) : nil
+        return isSeen && isUp && passed < Self.transitLimit ? .onTheWay(percent: nil) : nil
     }
 
-    private func nearFrames(of node: MemberID, at: Int64) -> ArraySlice<NodeFrame> {
+    private func nearFrames(of node: MemberID, at: Moment) -> ArraySlice<NodeFrame> {
         guard let track = frames.tracks[node] else { return [] }
-        let end = track.partitioningIndex { $0.atMicroseconds > at }
+        let end = track.partitioningIndex { $0.at > at }
         return track[max(0, end - Self.searchedFrames)..<min(track.count, end + Self.searchedFrames)]
     }
 
     /// The messages that were sent shortly before a time, oldest first, each with its reported end.
-    private func sendings(around at: Int64) -> [Sending] {
-        let limit = Self.transitMicroseconds + Self.afterglowMicroseconds
+    private func sendings(around at: Moment) -> [Sending] {
+        let limit = Self.transitLimit + Self.afterglow
         var sent: [Sending] = []
-        var ends: [FrameMessage: [(at: Int64, fate: Transit.Fate)]] = [:]
+        var ends: [FrameMessage: [(at: Moment, fate: Transit.Fate)]] = [:]
         for lane in lanes {
             let near = nearFrames(of: lane.member, at: at)
-            let first = near.partitioningIndex { time.nodeMicroseconds(from: $0.atMicroseconds, to: at) < limit }
+            let first = near.partitioningIndex { time.nodeTime(from: $0.at, to: at) < limit }
             for frame in near[first...] {
-                let stamp = frame.atMicroseconds
+                let stamp = frame.at
                 for message in frame.messages {
                     if message.to == frame.node {
                         ends[message, default: []].append((stamp, .arrived))

@@ -29,7 +29,7 @@ struct CheckProblems {
         let isLoginLost = has(.loginRefused) || failures.contains { $0.topic == .login }
         return switch check.topic {
         case .connections:
-            check.members.contains { verdict[$0]?.hasEnded == true || verdict[$0]?.life.isShuttingDown == true }
+            check.members.contains { verdict[$0]?.hasEnded == true || verdict[$0]?.state == .stopping }
                 || hasFailed(.clientCertificates)
         case .login: isLeaderless || has(.loginRefused) || hasFailed(.commits)
         case .commits: isLeaderless || has(.corrupt) || check.members.allSatisfy { verdict[$0]?.works != true }

@@ -3,9 +3,9 @@ import QuarterdeckModel
 /// Decides when a one-time check has seen enough.
 package struct OneTimeCheck: Sendable {
     /// The time after which a check gives up, and reports the claims that are still open.
-    package static let limitMilliseconds: Int64 = 20_000
+    package static let limit = TimeSpan.seconds(20)
     /// An election takes a second or two. A problem that may be a part of one must last that long.
-    static let flickerMilliseconds: Int64 = 2_000
+    static let flicker = TimeSpan.seconds(2)
 
     private var firstSeen: [Problem.Kind: Moment] = [:]
 
@@ -26,17 +26,17 @@ package struct OneTimeCheck: Sendable {
         let passing = cluster.problems(verdict, at: now).filter { $0.kind.mayBeAnElection }
         firstSeen = Dictionary(passing.map { ($0.kind, firstSeen[$0.kind] ?? now) }) { first, _ in first }
         guard cluster.checks?.isDecided == true else { return false }
-        guard firstSeen.values.allSatisfy({ now - $0 >= OneTimeCheck.flickerMilliseconds }) else { return false }
-        let leader = zip(cluster.members, verdict.members).first { $0.isUp && $1.state == .leader }?.0
+        guard firstSeen.values.allSatisfy({ now.since($0) >= OneTimeCheck.flicker }) else { return false }
+        let leader = cluster.members.first { $0.isUp && $0.id == verdict.leader }
         return zip(cluster.members, verdict.members).allSatisfy { member, found in
             let hasWitness = cluster.members.contains { $0.isUp && $0.peers?.contains { $0.id == member.id } == true }
-            return switch found.state {
+            return switch found.standing {
             case .starting: !member.hasStarted || member.refusal != nil
             // The next readings of the other members' metrics show whether it works.
             case .unknown: !hasWitness
             case .down: found.report != nil || !hasWitness
             // The leader receives nothing from it. Some more seconds of that show that it is cut off.
-            case .follower, .learner: leader?.peers?.first { $0.id == member.id }?.quietMilliseconds ?? 0 == 0
+            case .follower, .learner: leader?.peers?.first { $0.id == member.id }?.quietTime ?? .zero == .zero
             default: true
             }
         }

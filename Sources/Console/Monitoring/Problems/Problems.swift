@@ -22,7 +22,7 @@ extension ClusterState {
     package func lag(of member: MemberState) -> UInt64? {
         var lag = member.lag
         // A paused member sends no new indices, while the others continue.
-        if case .paused = member.health { lag = nil }
+        if member.presence.state == .paused { lag = nil }
         if lag == nil, let applied = member.applied, let commit = members.compactMap(\.commit).max() {
             lag = commit > applied ? commit - applied : 0
         }
@@ -44,17 +44,10 @@ extension Health {
 }
 
 /// Finds the problems in a cluster's state.
-private struct Inspection {
+struct Inspection {
     let cluster: ClusterState
     let verdict: ClusterVerdict
     let now: Moment
-
-    /// Releases of etcd that can damage data, and when. (etcd's issues 13766 and 14685, and the announcement of 3.5.6)
-    private static let badReleases: [(range: ClosedRange<Release>, damage: String)] = [
-        (Release("3.5.0")...Release("3.5.2"), "can corrupt data when a member is killed under load"),
-        (Release("3.5.3")...Release("3.5.5"), "can corrupt data when a member crashes while it is defragmented"),
-        (Release("3.4.20")...Release("3.4.21"), "can corrupt data when a member is added while authentication is on"),
-    ]
 
     var problems: [Problem] {
         if case .lost(let since, let reason) = cluster.connection {
@@ -95,7 +88,7 @@ private struct Inspection {
 
     private static let blockedRemedy = "A hung disk or a defragmentation blocks a member. Check the storage before any restart."
 
-    private var blocked: [MemberVerdict] { verdict.members.filter { $0.life == .blocked } }
+    private var blocked: [MemberVerdict] { verdict.members.filter { $0.state == .blocked } }
 
     /// `cp1 and cp2 run, but are blocked`.
     private var blockedText: String {
@@ -110,25 +103,25 @@ private struct Inspection {
         return addingFatalLines(to: problem)
     }
 
-    /// Only a member that is gone can be started.
+    /// Only a member without a process can be started.
     private func remedy(forMissing away: [MemberVerdict]) -> String {
-        if cluster.kind == .playground || !away.isEmpty && away.allSatisfy({ $0.life == .gone }) {
+        if cluster.kind == .playground || !away.isEmpty && away.allSatisfy(\.canBeStarted) {
             return "Start them again, or look at the network and the peer certificates."
         }
-        let steps: [String] = MemberLife.advice(for: away.map { (name: $0.name, life: $0.life) })
+        let steps: [String] = MemberVerdict.advice(for: away)
         return (steps + ["Check the network and the peer certificates."]).joined(separator: " ")
     }
 
-    private var login: Problem? {
+    var login: Problem? {
         guard case .refused(let since, let reason) = cluster.connection else { return nil }
         return Problem(
             .loginRefused, .critical, since: since, cause: "The cluster does not accept the login: \(reason).",
             remedy: "Log in with the right name and password.")
     }
 
-    private func names(_ members: [String], _ word: String = "and") -> String { members.isEmpty ? "no member" : Format.list(members, word) }
+    func names(_ members: [String], _ word: String = "and") -> String { members.isEmpty ? "no member" : Format.list(members, word) }
 
-    private func age(_ since: Moment) -> String { Format.age(milliseconds: now - since) }
+    func age(_ since: Moment) -> String { Format.age(now.since(since)) }
 
     /// The effect of one more failure on writes.
     private var outlook: String {
@@ -144,7 +137,7 @@ private struct Inspection {
     private var quorumProblem: Problem? {
         let facts = verdict.quorum.facts
         if !facts.holds, !facts.isOpen, !facts.lacksOnlyLeader, facts.unreachable == 0, facts.voters > 0 {
-            let away = verdict.members.filter { $0.isVoter && [.down, .hung, .paused, .cutOff].contains($0.state) }
+            let away = verdict.members.filter { $0.isVoter && $0.isMissing }
             // The nodes of a playground that is starting are not missing.
             guard !away.isEmpty || !verdict.quorum.cuts.isEmpty else { return nil }
             if !splitSides.isEmpty {
@@ -220,7 +213,7 @@ private struct Inspection {
             remedies.append(member.fatalRemedy(hasQuorum: hasQuorum) ?? general)
         }
         guard !remedies.isEmpty else { return problem }
-        let others = away.filter { $0.fatalLine == nil && verdict[$0.id]?.life == .gone }.map(\.name)
+        let others = away.filter { $0.fatalLine == nil && verdict[$0.id]?.canBeStarted == true }.map(\.name)
         if !others.isEmpty { remedies.append("Start \(names(others)) again.") }
         result.remedy = remedies.joined(separator: " ")
         result.needsRepair = true
@@ -247,13 +240,14 @@ private struct Inspection {
         // The outlook tries the loss of each voter, so it is computed only for a member that is away.
         var outlook: String { member.isVoter ? ". \(self.outlook)" : "." }
         let span = member.since.map { " for \(age($0))" } ?? "", reason = member.reason ?? "no reason is known"
+        guard member.isMissing else { return nil }
         switch member.state {
-        case .down where member.life.isShuttingDown:
-            let fact = member.life == .shuttingDown(isLogged: true) ? "is shutting down" : "seems to be shutting down (it refuses clients, and is connected to its peers)"
+        case .stopping:
+            let fact = !member.basis.isInferred ? "is shutting down" : "seems to be shutting down (it refuses clients, and is connected to its peers)"
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since, cause: "\(member.name) \(fact)\(outlook)",
                 remedy: "etcd takes up to 15 s to end.")
-        case .hung where member.life == .blocked, .down where member.life == .blocked:
+        case .blocked:
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since,
                 cause: "\(member.name) runs, but has been blocked\(span)\(outlook)", remedy: Self.blockedRemedy)
@@ -272,25 +266,22 @@ private struct Inspection {
             return Problem(
                 .down(member.id), .warning, subject: member.name, since: member.since, cause: "\(member.name) \(span.isEmpty ? "is" : "has been") paused\(span)\(outlook)",
                 remedy: "Resume it.")
-        case .cutOff where cluster.kind == .attached:
+        default:
             // A member whose disk hangs, or that gets no processor time, sends nothing either.
+            let remedy =
+                cluster.kind == .attached
+                ? "The cause may be the network, its disk or its processor."
+                : "Look at the network between \(member.name) and the other members."
             return Problem(
                 .cutOff(member.id), .critical, subject: member.name, since: member.since,
-                cause: "\(member.name) is isolated from the others (\(member.report ?? reason))\(outlook)",
-                remedy: "The cause may be the network, its disk or its processor.")
-        case .cutOff:
-            return Problem(
-                .cutOff(member.id), .critical, subject: member.name, since: member.since,
-                cause: "\(member.name) is isolated from the others (\(member.report ?? reason))\(outlook)",
-                remedy: "Look at the network between \(member.name) and the other members.")
-        case .starting, .leader, .follower, .learner, .preCandidate, .candidate, .answers, .noLeader, .unreachable, .unknown: return nil
+                cause: "\(member.name) is isolated from the others (\(member.report ?? reason))\(outlook)", remedy: remedy)
         }
     }
 
     private var unseen: Problem? {
-        let members = verdict.members.filter { $0.state == .unknown || $0.state == .leader && !$0.isReached }
-        guard let first = members.first(where: { $0.state == .unknown }) ?? members.first else { return nil }
-        if members.allSatisfy({ $0.life == .blocked }) {
+        let members = verdict.members.filter { $0.isUnseen || $0.standing == .leader && !$0.isReached }
+        guard let first = members.first(where: \.isUnseen) ?? members.first else { return nil }
+        if members.allSatisfy({ $0.state == .blocked }) {
             return Problem(
                 .unseen, .warning, subject: names(members.map(\.name)), since: first.since,
                 cause: "\(blockedText): Status does not answer.", remedy: Self.blockedRemedy)
@@ -302,14 +293,14 @@ private struct Inspection {
             case .unknown: "Whether a majority works is not known."
             }
         return Problem(
-            .unseen, first.state == .unknown ? .warning : .note, subject: names(members.map(\.name)), since: first.since,
+            .unseen, first.isUnseen ? .warning : .note, subject: names(members.map(\.name)), since: first.since,
             cause: "\(names(members.map(\.name))) cannot be reached from here (\(first.reason ?? "no answer")). \(meaning)",
             remedy: "Look at them from a machine that reaches them.")
     }
 
     private func unreachable(_ member: MemberVerdict) -> Problem? {
-        guard member.state == .unreachable else { return nil }
-        if member.life == .blocked {
+        guard member.standing == .unreachable else { return nil }
+        if member.state == .blocked {
             return Problem(
                 .unreachable(member.id), .note, subject: member.name, since: member.since,
                 cause: "\(member.name) works with its peers, but its Status is blocked.", remedy: Self.blockedRemedy)
@@ -332,105 +323,5 @@ private struct Inspection {
         }
         guard member.role == .learner, member.isUp, let share = cluster.caughtUpPercent(member), share >= Promotion.readyPercent else { return nil }
         return Problem(.caughtUp(member.id), .note, subject: member.name, cause: "\(member.name) is a learner and has caught up.", remedy: "Make it a voter.")
-    }
-
-    // MARK: What may stop writes soon
-
-    private var size: Problem? {
-        // The size of a member that is away may be from before a compaction.
-        let fullest = cluster.members.filter { $0.isUp && $0.quotaPercent != nil }.max { $0.quotaPercent! < $1.quotaPercent! }
-        guard let member = fullest, let share = member.quotaPercent, share >= Thresholds.fullPercent,
-            let quota = member.quotaBytes
-        else { return nil }
-        return Problem(
-            .nearlyFull(member.id), share > Thresholds.nearlyFullPercent ? .critical : .warning, subject: member.name,
-            cause: "\(member.name)'s database fills \(share)% of its quota of \(Format.bytes(Int(quota))). At 100% writes are refused.",
-            remedy: "Compact and defragment, or raise --quota-backend-bytes.")
-    }
-
-    private func lag(_ member: MemberState) -> Problem? {
-        guard verdict[member.id]?.works == true, member.isUp, member.role != .learner,
-            let behind = cluster.lag(of: member), behind > Thresholds.noticeableEntries
-        else {
-            return nil
-        }
-        let isFar = behind > Thresholds.keptEntries
-        return Problem(
-            .behind(member.id), isFar ? .warning : .note, subject: member.name,
-            cause: "\(member.name) is \(Format.count(behind)) entries behind" + (isFar ? ": its disk, its link or its start is slow." : "."),
-            remedy: "Look at its disk and its links.")
-    }
-
-    private var releases: Problem? {
-        // Nodes of this program report the version of etcd's API, and have other faults.
-        guard !cluster.isPushed else { return nil }
-        for (range, damage) in Inspection.badReleases {
-            let affected = cluster.members.filter { $0.version.map { range.contains(Release($0)) } ?? false }
-            guard let release = affected.first?.version else { continue }
-            let who = names(affected.map(\.name)), minor = Release(release).minor.text
-            return Problem(
-                .badRelease, .warning,
-                cause: "\(who) \(affected.count == 1 ? "runs" : "run") etcd \(release), which \(damage).",
-                remedy: "Upgrade to the newest release of \(minor).")
-        }
-        return nil
-    }
-
-    private var versions: Problem? {
-        // A member that is away may return with another version.
-        let known: [MemberState] = cluster.members.filter { cluster.programVersion(of: $0) != nil && $0.isUp }
-        let versions = Dictionary(grouping: known) { cluster.programVersion(of: $0) ?? "" }
-        guard versions.count > 1 else { return nil }
-        let text = versions.sorted { Release($0.key) < Release($1.key) }.map { "\(names($0.value.map(\.name))) \($0.value.count == 1 ? "runs" : "run") \($0.key)" }
-        return Problem(.versions, .warning, cause: "Versions differ: \(text.joined(separator: ", ")).", remedy: "Finish the upgrade.")
-    }
-
-    private var clocks: Problem? {
-        let clocks = cluster.members.filter { $0.clock != nil }.sorted { $0.clock!.milliseconds < $1.clock!.milliseconds }
-        guard let first = clocks.first, let last = clocks.last, let low = first.clock, let high = last.clock else { return nil }
-        // Certain only beyond what both may be wrong by.
-        guard
-            high.milliseconds - low.milliseconds - high.toleranceMilliseconds - low.toleranceMilliseconds
-                > Thresholds.clockLimit.milliseconds
-        else { return nil }
-        let apart = Format.span(milliseconds: high.milliseconds - low.milliseconds)
-        // The odd one is farther from the middle.
-        let middle = clocks[(clocks.count - 1) / 2].clock?.milliseconds ?? 0, isBehind = middle - low.milliseconds > high.milliseconds - middle
-        let (odd, way, other) = isBehind ? (first.name, "behind", last.name) : (last.name, "ahead of", first.name)
-        return Problem(
-            .clocks, .warning, subject: odd, cause: "Clocks differ: \(odd)'s is about \(apart) \(way) \(other)'s. Certificates, tokens and logs go by them.",
-            remedy: "Synchronise the clocks (chrony, systemd-timesyncd).")
-    }
-
-    /// etcd does not report whether automatic compaction is on. Only its absence shows, after some time.
-    private var history: Problem? {
-        guard cluster.kind == .attached, let compacted = cluster.compactRevision, compacted <= 0,
-            let revision = cluster.revision, revision.rawValue >= Thresholds.manyRevisions
-        else {
-            return nil
-        }
-        let oldest = cluster.members.compactMap(\.startedAt).min()
-        guard let oldest, now - oldest >= Thresholds.compactionAge.milliseconds else { return nil }
-        return Problem(
-            .neverCompacted, .warning,
-            cause: "The history has never been compacted: \(Format.count(revision)) revisions in \(age(oldest)) at least. The database grows until its quota is used up.",
-            remedy: "Start the members with --auto-compaction-retention, such as 8h.")
-    }
-
-    private var rights: Problem? {
-        let refusals = cluster.members.compactMap(\.refusal).filter { $0 != ServiceError.cannotCheckLogin.message }
-        guard login == nil, let refusal = refusals.first else { return nil }
-        if cluster.isBehindProxy {
-            let cause = "The endpoint is a gRPC proxy, which hides the members."
-            return Problem(.behindProxy, .note, cause: cause, remedy: "Give the members' endpoints to check them.")
-        }
-        // The cause of that is a problem of its own.
-        let isExplained = cluster.checks?.list.contains { check in
-            check.topic == .login && check.state != .holds || check.topic == .reads && check.state == .fails
-        }
-        guard isExplained != true else { return nil }
-        // A refusal is a response: the member runs.
-        let who = refusal.contains("user name is empty") ? "users who log in" : "the root role"
-        return Problem(.noRights, .note, cause: "The members answer, but show their figures to \(who) only (\(refusal)).", remedy: "Log in as a user with the root role.")
     }
 }

@@ -173,7 +173,7 @@ extension TroubleHistory.Key {
 }
 
 extension MemberState {
-    fileprivate var isDown: Bool { if case .down = health { true } else { false } }
+    fileprivate var isDown: Bool { presence.state == .down }
 }
 
 extension Problem.Kind {

@@ -1,5 +1,6 @@
 import QuarterdeckHTTP
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckPlatform
 
 /// Answers the requests of a playground's HTTP interface for faults.

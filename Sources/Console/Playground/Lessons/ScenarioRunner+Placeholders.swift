@@ -71,7 +71,7 @@ extension ScenarioRunner {
         case .sign: try await election().notice.map { $0.isByTimer ? "its timer" : "a closed connection" } ?? "a transfer"
         case .outage:
             try await election { $0.record.outage != nil }.record.outage.map {
-                $0.exact.map { ScenarioText.milliseconds($0 / 1_000) } ?? $0.text
+                $0.exact.map { ScenarioText.milliseconds($0.milliseconds) } ?? $0.text
             } ?? ""
         }
     }

@@ -92,7 +92,7 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
     private static func now() -> Int64 { SystemClock().wall().milliseconds }
 
     private func say(_ node: MemberID, _ process: NodeProcessState) {
-        handler.withLockedValue { $0 }?(NodeEvent(node: node, atMilliseconds: EmbeddedNodeHost.now(), process: process))
+        handler.withLockedValue { $0 }?(NodeEvent(node: node, at: Moment(milliseconds: EmbeddedNodeHost.now()), process: process))
     }
 
     private func set(_ node: MemberID, _ process: NodeProcessState) {

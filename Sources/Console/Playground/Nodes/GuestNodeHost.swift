@@ -93,7 +93,7 @@ package final class GuestNodeHost: NodeHost {
     private func take(_ statuses: [NodeStatus]) {
         let before = latest.withLock { exchange(&$0, with: statuses) }
         for new in statuses where before.contains(where: { $0.id == new.id && $0.process != new.process }) {
-            let event = NodeEvent(node: new.id, atMilliseconds: Clock.now().milliseconds, process: new.process)
+            let event = NodeEvent(node: new.id, at: Clock.now(), process: new.process)
             handler.withLock { $0 }?(event)
         }
     }

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The nodes of a playground and their roles, as the session's observer knows them.
 package struct PlaygroundNodes: Sendable {
@@ -29,13 +30,7 @@ package struct PlaygroundNodes: Sendable {
 
     private func views(at now: Moment) -> [NodeView] {
         host.statuses().map { node in
-            let process: NodeView.Process =
-                switch node.process {
-                case .starting: .starting
-                case .running, .isolated: .running
-                case .paused: .paused
-                case .dead: .down
-                }
+            let process = node.process == .isolated ? .answers : Presence(node.process, since: now).state
             let (answer, revision, isMember) = observer.read {
                 ($0.consensus(of: node.id), $0.status(of: node.id)?.status.header.revision, $0.isMember(node.id))
             }
@@ -87,7 +82,7 @@ package struct PlaygroundNodes: Sendable {
         let deadline = ContinuousClock.now + host.leaderTimeout
         while !nodes.isEmpty, !Task.isCancelled, ContinuousClock.now < deadline {
             let views = await freshViews().filter { nodes.contains($0.id) }
-            if views.allSatisfy({ $0.isAnswering || $0.process != .running }) { return }
+            if views.allSatisfy({ $0.isAnswering || $0.process != .answers }) { return }
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
@@ -117,7 +112,7 @@ package struct PlaygroundNodes: Sendable {
 extension FaultScene {
     package init(_ views: [NodeView]) {
         self.init(
-            nodes: views.map(\.id), running: Set(views.filter { $0.process == .running }.map(\.id)),
+            nodes: views.map(\.id), running: Set(views.filter { $0.process == .answers }.map(\.id)),
             down: Set(views.filter { $0.process == .down }.map(\.id)), leader: views.agreedLeader?.id)
     }
 }

@@ -1,4 +1,5 @@
 import QuarterdeckConnections
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
@@ -164,7 +165,7 @@ final class ProcessNodeHost: NodeOwner {
     // MARK: News
 
     private func say(_ id: MemberID, _ process: NodeProcessState) {
-        handler.withLock { $0 }?(NodeEvent(node: id, atMilliseconds: Clock.now().milliseconds, process: process))
+        handler.withLock { $0 }?(NodeEvent(node: id, at: Clock.now(), process: process))
     }
 
     private func set(_ id: MemberID, _ state: NodeProcessState, from isExpected: (NodeProcessState) -> Bool = { _ in true }, life process: ChildProcess? = nil) {

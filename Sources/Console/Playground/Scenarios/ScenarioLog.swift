@@ -6,9 +6,7 @@ import Synchronization
 /// The reports of the nodes, the canary and the load during a scenario. Any thread may add to it. The runner reads it.
 package final class ScenarioLog: Sendable {
     package struct Facts: Sendable {
-        package var elections = ElectionHistory()
-        fileprivate var cluster = ClusterState(name: "", kind: .playground)
-        fileprivate var faults: [ActiveFault] = []
+        fileprivate var knowledge = ClusterKnowledge()
         package var canary = WriteRecord()
         package var canaryCheck = CanaryCheck()
         /// The results of loads that have ended, and of the running one.
@@ -21,8 +19,9 @@ package final class ScenarioLog: Sendable {
         /// The first problem of the nodes themselves.
         package var trouble: String?
 
+        package var elections: ElectionHistory { knowledge.elections }
         /// The times without a leader, in milliseconds.
-        package var leaderless: [Int64] { elections.vacancies(at: Clock.nowMicroseconds()).map { $0 / 1_000 } }
+        package var leaderless: [Int64] { elections.vacancies(at: Clock.now()).map(\.milliseconds) }
         package var verdicts: [ConsistencyVerdict] { pastLoads + [load].compactMap { $0 } }
         package var acknowledgedWrites: Int { verdicts.reduce(0) { $0 + $1.acknowledgedWrites } }
         package var violations: [String] { verdicts.flatMap(\.violations) }
@@ -39,15 +38,8 @@ package final class ScenarioLog: Sendable {
 
     /// Takes each event that is posted to the console.
     package func receive(_ event: DataEvent, at now: Moment) {
+        if event.isAboutElections { change { $0.knowledge.apply(.published(event), at: now) } }
         switch event {
-        case .cluster(let cluster):
-            change { facts in
-                facts.cluster = cluster
-                facts.elections.observe(cluster, at: now)
-            }
-        case .faults(let active):
-            change { $0.elections.heard(active, before: exchange(&$0.faults, with: active), at: now) }
-        case .samples(let samples): change { $0.elections.heard(samples) }
         case .canary(let writes): change { $0.canary.add(writes) }
         case .canaryCheck(let check): change { $0.canaryCheck = check }
         case .workload(let sample):
@@ -60,23 +52,28 @@ package final class ScenarioLog: Sendable {
                 facts.endedLoads += 1
             }
         case .raft(let events):
-            change { facts in
-                facts.elections.heard(events, cluster: facts.cluster)
-                for case .snapshotInstalled? in events.map(\.kind) { facts.snapshotsInstalled += 1 }
-            }
-        case .events(let events): change { $0.elections.heard(events, cluster: $0.cluster) }
+            for case .snapshotInstalled? in events.map(\.kind) { change { $0.snapshotsInstalled += 1 } }
         case .notice(let text, isBad: true): change { $0.trouble = $0.trouble ?? text }
         default: break
         }
     }
 }
 
+extension DataEvent {
+    /// A scenario does not need the frames and writes, which would take most of the memory.
+    fileprivate var isAboutElections: Bool {
+        switch self {
+        case .cluster, .faults, .samples, .raft, .events: true
+        default: false
+        }
+    }
+}
+
 /// The last known state of a node and its view of the cluster.
 package struct NodeView: Hashable, Sendable {
-    package enum Process: Hashable, Sendable { case starting, running, paused, down }
-
     package var id: MemberID
-    package var process: Process
+    /// As its owner reports it. A node that runs `.answers`, also behind cut links.
+    package var process: MemberCondition
     /// Whether it has answered recently.
     package var isAnswering: Bool
     /// 0: it does not know a leader.
@@ -89,7 +86,7 @@ package struct NodeView: Hashable, Sendable {
     package var isMember = true
 
     package init(
-        id: MemberID, process: Process, isAnswering: Bool, leader: MemberID = 0, term: Term = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Revision = 0
+        id: MemberID, process: MemberCondition, isAnswering: Bool, leader: MemberID = 0, term: Term = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Revision = 0
     ) {
         self.id = id
         self.process = process
@@ -101,7 +98,7 @@ package struct NodeView: Hashable, Sendable {
         self.revision = revision
     }
 
-    package var isUp: Bool { process == .running && isAnswering }
+    package var isUp: Bool { process == .answers && isAnswering }
 }
 
 extension [NodeView] {

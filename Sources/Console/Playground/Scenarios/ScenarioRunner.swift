@@ -264,7 +264,7 @@ package final class ScenarioRunner: Sendable {
     private func situation() -> String {
         let views = stage.views()
         let leader = views.agreedLeader.map { "\(name($0.id)) leads term \($0.term)" } ?? "there is no leader"
-        return "; " + ([leader] + views.filter { !$0.isUp }.map { "\(name($0.id)) \($0.process == .running ? "does not answer" : "is \($0.process)")" }).joined(separator: ", ")
+        return "; " + ([leader] + views.filter { !$0.isUp }.map { "\(name($0.id)) \($0.process == .answers ? "does not answer" : "is \($0.process)")" }).joined(separator: ", ")
     }
 
     /// Records the latest action.
@@ -588,8 +588,8 @@ package final class ScenarioRunner: Sendable {
             let at = election.electedAt ?? election.lostAt
             return ScenarioReport.Election(
                 term: election.term, leader: name(election.leader ?? .none),
-                atSeconds: rounded(Double(at / 1_000 - state.startedAt) / 1_000),
-                leaderlessMilliseconds: (election.vacancy(at: at) ?? 0) / 1_000)
+                atSeconds: rounded(Double(at.milliseconds - state.startedAt) / 1_000),
+                leaderlessMilliseconds: election.vacancy(at: at)?.milliseconds ?? 0)
         }
         let leaderless = facts.leaderless
         return ScenarioReport(

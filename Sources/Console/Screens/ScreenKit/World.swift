@@ -19,12 +19,21 @@ package struct World: Sendable {
     /// `--read-only`: no command that changes the cluster is ever emitted.
     package let isReadOnly: Bool
 
-    @Boxed package var cluster: ClusterState {
-        didSet {
-            leader = cluster.leader
-            judge()
+    package private(set) var knowledge: ClusterKnowledge
+    package var cluster: ClusterState {
+        get { knowledge.cluster }
+        set {
+            knowledge.cluster = newValue
+            judgeCluster()
         }
     }
+    /// Oldest first.
+    package var faults: [ActiveFault] {
+        get { knowledge.faults }
+        set { _ = take(.faults(newValue)) }
+    }
+    package var elections: ElectionHistory { knowledge.elections }
+    package var clients: ClientBook { knowledge.clients }
     /// `cluster.leader` and the verdict on the cluster. A frame reads them dozens of times.
     @Boxed package private(set) var leader: MemberState?
     @Boxed package private(set) var verdict: ClusterVerdict
@@ -39,8 +48,6 @@ package struct World: Sendable {
     package var leases: [LeaseState] = []
     /// The newest of each node.
     package var samples: [MemberID: NodeSample] = [:]
-    /// Oldest first.
-    package var faults: [ActiveFault] = [] { didSet { judge() } }
     package var faultSupport = FaultSupport()
     package var isCanaryOn = false
     @Boxed package var canaryCheck: CanaryCheck?
@@ -64,9 +71,7 @@ package struct World: Sendable {
     /// The replay was opened from the session with the cluster, which continues behind it.
     package var hasPresent = false
 
-    @Boxed package var elections = ElectionHistory()
     @Boxed package var latency = LatencyHistory()
-    @Boxed package var clients = ClientBook()
 
     package static let eventLimit = 500
 
@@ -75,14 +80,34 @@ package struct World: Sendable {
         self.now = now
         self.glyphs = glyphs
         self.isReadOnly = isReadOnly
-        self.cluster = cluster
+        var cluster = cluster
+        if isReadOnly { cluster.mode = .readOnly }
+        knowledge = ClusterKnowledge(cluster, at: now, keepsSteps: true)
         verdict = cluster.verdict(at: now)
-        leader = cluster.leader
-        if isReadOnly { self.cluster.mode = .readOnly }
-        elections.observe(self.cluster, at: now)
+        _ = take(.cluster(cluster))
     }
 
-    private mutating func judge() { verdict = cluster.verdict(at: now, faults: faults.map(\.fault)) }
+    /// - Returns: the events that follow from it.
+    package mutating func take(_ event: DataEvent) -> [ClusterEvent] {
+        knowledge.apply(.published(event), at: now)
+        switch event {
+        case .cluster, .faults: judgeCluster()
+        default: break
+        }
+        return knowledge.takeEvents()
+    }
+
+    /// The timelines of elections end at `now`.
+    package mutating func advanceTimelines() { knowledge.elections.clock = now }
+    package mutating func adoptElections(of past: World) { knowledge.adoptElections(of: past.knowledge, at: now) }
+    package mutating func forgetAuthors() { knowledge.clients.authors = [:] }
+
+    private mutating func judgeCluster() {
+        leader = cluster.leader
+        judge()
+    }
+
+    private mutating func judge() { verdict = knowledge.verdict(at: now) }
 }
 
 /// Reads the state of the cluster, and cannot change it.

@@ -149,7 +149,7 @@ extension Model {
         // A slowed election interrupts every watch for many seconds. That matters only where their data are shown.
         // After it, the watches need a moment to connect again.
         let time = elections.time
-        let wasSlowed = time.wasSlowed(from: now.microseconds - 5_000_000, to: now.microseconds)
+        let wasSlowed = time.wasSlowed(from: now.earlier(by: .seconds(5)), to: now)
         let isSlowed = time.now.mode != .normal || wasSlowed
         let isExpected: Bool = isSlowed && screen != .keys && screen != .watch
         if case .stopped? = keys.following, !isExpected { return "keys have stopped" }

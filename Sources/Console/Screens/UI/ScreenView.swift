@@ -126,15 +126,15 @@ extension Model {
             // Members that work, as far as this machine can reach them.
             let up = verdict.members.count { $0.works && $0.isReached }
             var pips = verdict.members.prefix(9).map { member -> Span in
-                let (glyph, _, slot) = RoleLanes.text(member.state)
-                return switch member.state {
+                let (glyph, _, slot) = RoleLanes.text(member.standing)
+                return switch member.standing {
                 case .leader, .follower, .answers, .unreachable: Span(member.isReached ? "●" : "?", ink(.ok))
                 case .preCandidate, .candidate: Span("◌", ink(slot))
                 default: Span(glyph, ink(slot))
                 }
             }
             // The state of the other members is not known from here, which does not mean that it is bad.
-            let isSeen = !verdict.members.contains { $0.state == .unknown || $0.works && !$0.isReached }
+            let isSeen = !verdict.members.contains { $0.isUnseen || $0.works && !$0.isReached }
             pips.append(Span(" \(up)/\(cluster.members.count)" + (isSeen ? "" : " seen"), ink(up == cluster.members.count ? .headerText : .warn)))
             items.append((3, pips))
         }

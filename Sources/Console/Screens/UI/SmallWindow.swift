@@ -1,5 +1,6 @@
 import QuarterdeckKeyScreens
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 

@@ -96,7 +96,7 @@ extension Model {
             if world.lag.isBehind { console.toast?.at = time }
             world.now = time
         }
-        world.elections.clock = now.microseconds
+        world.advanceTimelines()
     }
 
     /// Changes that depend on time alone.

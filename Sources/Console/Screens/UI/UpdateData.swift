@@ -6,36 +6,23 @@ import QuarterdeckScreenKit
 extension Model {
     mutating func receive(_ event: DataEvent) {
         defer { world.latency.handle(event, cluster: cluster, at: now) }
+        // A state is corrected first.
+        if case .cluster = event {} else { receive(world.take(event)) }
         switch event {
         case .cluster(let state):
             let hadLeader = hasLeader
             if case .refused = cluster.connection, state.connection == .connected { loginWorksAgain() }
             receive(state)
             if !hadLeader, hasLeader { KeysScreen.act(in: &self) { $0.leaderIsBack() } }
-        case .events(let fresh):
-            receive(fresh)
-            world.elections.heard(fresh, cluster: cluster)
+        case .events(let fresh): receive(fresh)
         case .workload(let sample):
             world.workload.append(sample)
             world.workload.isOn = !sample.isFinal
-            world.elections.heard(sample)
-        case .raft(let fresh): world.elections.heard(fresh, cluster: cluster)
-        case .samples(let fresh):
-            for sample in fresh { world.samples[sample.node] = sample }
-            world.elections.heard(fresh)
-        case .frames(let frames): world.elections.heard(frames)
-        case .time(let time): world.elections.heard(time)
-        case .metrics, .timings: break
-        case .clients(let news): receive(news)
-        case .canary(let writes): world.elections.heard(writes)
+        case .samples(let fresh): for sample in fresh { world.samples[sample.node] = sample }
+        case .raft, .remarks, .frames, .time, .metrics, .timings, .clients, .canary, .faults: break
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
         case .isShopOpen(let isOpen): receive(isShopOpen: isOpen)
-        case .canaryCheck(let check):
-            world.canaryCheck = check
-            world.elections.heard(check, at: now)
-        case .faults(let active):
-            world.elections.heard(active, before: faults, at: now)
-            world.faults = active
+        case .canaryCheck(let check): world.canaryCheck = check
         case .faultSupport(let support): world.faultSupport = support
         case .scenarios(let list): world.scenarios = list
         case .scenario(let progress):
@@ -60,7 +47,6 @@ extension Model {
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         case .notice(let text, let isBad): say(text, isBad ? .bad : .dim)
         default:
-            if case .logs(let lines) = event { world.elections.heard(lines) }
             if case .changes(_, let revision) = event {
                 world.cluster.revision = max(cluster.revision ?? revision, revision)
                 world.rates.observe(revision: cluster.revision)
@@ -78,7 +64,8 @@ extension Model {
 
     /// Drops the facts of the old history that all screens share, and the writes that were planned on them.
     private mutating func forgetHistory(_ reason: String) {
-        (world.leases, world.clients.authors) = ([], [:])
+        world.leases = []
+        world.forgetAuthors()
         console.undo.invalidate(because: "The cluster was restored or replaced after it.")
         for screen in keyScreens { screen.forget(in: &self) }
         let hadQuestion = overlay?.isQuestion == true
@@ -96,50 +83,34 @@ extension Model {
         var past = Model(size: size, now: first.at, cluster: ClusterState(name: cluster.name, kind: cluster.kind))
         for recorded in history {
             past.world.now = max(past.now, min(now, recorded.at))
-            past.world.elections.clock = past.now.microseconds
+            past.world.advanceTimelines()
             past.receive(recorded.event)
         }
         // The time between the recording's end and now was not measured.
-        if now - past.now > ClusterVerdict.statusLifeMilliseconds { past.world.rates.forgetRevision() } else { past.world.rates.observe(revision: cluster.revision) }
+        if now.since(past.now) > ClusterVerdict.statusLife { past.world.rates.forgetRevision() } else { past.world.rates.observe(revision: cluster.revision) }
         past.world.rates.advance(to: now)
         past.world.now = now
         past.receive(.events(events))
-        past.world.elections.observe(cluster, at: now)
-        past.world.elections.addLogs(of: elections, cluster: cluster)
-        (world.rates, world.latency, world.elections, world.events) = (past.rates, past.latency, past.elections, past.events)
+        world.adoptElections(of: past.world)
+        (world.rates, world.latency, world.events) = (past.rates, past.latency, past.events)
     }
 
     private mutating func receive(_ state: ClusterState) {
         if state.historyNumber != cluster.historyNumber {
             (world.cluster.revision, world.samples) = (nil, [:])
             world.rates.forgetRevision()
-            world.elections.forgetTerms()
         }
         let revision = max(cluster.revision ?? 0, state.revision ?? 0)
         var state = state
         if isReadOnly { state.mode = .readOnly }
         // The stream of changes may be ahead of the status that is polled.
         if revision > 0 { state.revision = revision }
-        // Each assignment computes the verdict.
-        world.cluster = state
+        receive(world.take(.cluster(state)))
         console.members.show(cluster.members.map(\.id), at: now)
         if state.connection == .connected { world.clusterHeardAt = now }
         world.hasClusterData = hasClusterData || !state.members.isEmpty
-        world.elections.observe(cluster, at: now)
         if state.connection == .connected { world.rates.observe(revision: cluster.revision) } else { world.rates.forgetRevision() }
         if hasRareStates { world.rates.advance(to: now) }
-    }
-
-    /// A takeover of a lock is an event, as an election is.
-    private mutating func receive(_ news: ClientNews) {
-        let known = clients.locks.takeovers.last?.number ?? 0
-        world.clients.hear(news)
-        let fresh = clients.locks.takeovers.filter { $0.number > known }.map { takeover in
-            // The session numbers its own events from 1.
-            let id = 1 << 62 + UInt64(takeover.number)
-            return ClusterEvent(id: id, at: takeover.at, kind: .note(takeover.texts[0], isBad: false))
-        }
-        if !fresh.isEmpty { receive(fresh) }
     }
 
     /// A node without a quorum asks again at each timeout, which would push the election out of the panel.
@@ -160,7 +131,7 @@ extension Model {
             if isScripted, case .memberDown(let member, let reason, true, let wasLeader) = event.kind {
                 event.kind = .memberDown(member: member, reason: reason, byYou: false, wasLeader: wasLeader)
             }
-            if let index = events.lastIndex(where: { $0.id == event.id }) {
+            if event.id != 0, let index = events.lastIndex(where: { $0.id == event.id }) {
                 world.events[index] = event
                 continue
             }

@@ -59,7 +59,7 @@ extension Model {
         for recorded in playback.events {
             if recorded.at > now {
                 world.now = recorded.at
-                world.elections.clock = now.microseconds
+                world.advanceTimelines()
                 advance()
             }
             receive(recorded.event)
@@ -67,7 +67,7 @@ extension Model {
         }
         if let until = playback.until, until > now {
             world.now = until
-            world.elections.clock = now.microseconds
+            world.advanceTimelines()
         }
         if let target = replayTarget, now >= target || playback.restart != nil { replayTarget = nil }
     }

@@ -1,6 +1,7 @@
 import Algorithms
 import Base
 import QuarterdeckLedger
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
@@ -176,14 +177,14 @@ package enum LogArchive {
         }) {
             whole.coverage.add(part.coverage)
             whole.voters = part.voters.isEmpty ? whole.voters : part.voters
-            whole.events += part.events.map { event in
-                var event = event
-                if event.node == LogDigester.unnamed { event.node = member }
-                if event.origin?.witness == LogDigester.unnamed { event.origin?.witness = member }
-                return event
+            whole.entries += part.entries.map { entry in
+                var entry = entry
+                if entry.node == LogDigester.unnamed { entry.node = member }
+                if entry.origin.witness == LogDigester.unnamed { entry.origin.witness = member }
+                return entry
             }
         }
-        if !whole.events.isEmpty { whole.coverage.member = member }
+        if !whole.entries.isEmpty { whole.coverage.member = member }
         return whole
     }
 }

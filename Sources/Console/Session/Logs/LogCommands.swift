@@ -46,12 +46,14 @@ struct LogCommands: SessionPart {
             var coverage = digest.coverage
             // The new lines of the log have this name, too.
             if digests.count == 1, !context.monitor.memberNames().isEmpty { coverage.name = source.name }
-            var note = LogLine(coverage)
-            note.at = Clock.now()
-            note.text = coverage.text(zone: Clock.timeZone)
+            let isBlind = coverage.understoodCount == 0 || !coverage.problems.isEmpty
+            var note = LogLine(
+                at: Clock.now(), node: 0, level: isBlind ? .warning : .info, part: "console",
+                text: coverage.text(zone: Clock.timeZone), source: coverage.name)
+            note.coverage = coverage
             funnel.add(note)
         }
-        context.monitor.receive(logged: digests.flatMap(\.events))
+        context.monitor.receive(logged: digests.flatMap(\.entries))
     }
 
     func read(_ id: RequestID, _ source: LogSource) {

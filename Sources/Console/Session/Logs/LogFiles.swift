@@ -1,3 +1,4 @@
+import QuarterdeckMemberLogs
 import QuarterdeckPlatform
 
 /// Finds the files that belong to one log: its rotated and packed parts, and those of each run of a container.

@@ -1,5 +1,6 @@
 import QuarterdeckConnections
 import QuarterdeckLedger
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground

@@ -1,3 +1,4 @@
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// So many lines at once, and then one for each interval.

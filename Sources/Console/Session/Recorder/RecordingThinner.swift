@@ -13,7 +13,7 @@ struct RecordingThinner {
 
     private let start: Moment
     private(set) var cluster: ClusterState
-    private var written: (state: ClusterState, verdicts: [MemberVerdict.State], at: Moment)?
+    private var written: (state: ClusterState, verdicts: [MemberCondition], at: Moment)?
     private var alerts: [Alert] = []
     /// The newest state of each of our own nodes, with the latencies since the last one that was written.
     private var samples: [MemberID: NodeSample] = [:]

@@ -106,7 +106,7 @@ final class SessionRecorder: Sendable {
             }
             for index in state.members.indices {
                 let member = state.members[index]
-                state.members[index] = MemberState(id: member.id, name: member.name, endpoint: member.endpoint, role: member.role, health: member.health)
+                state.members[index] = MemberState(id: member.id, name: member.name, endpoint: member.endpoint, role: member.role, presence: member.presence)
                 state.members[index].term = member.term
                 state.members[index].startedAt = member.startedAt
                 state.members[index].hearsLeader = member.hearsLeader

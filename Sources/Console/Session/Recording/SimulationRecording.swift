@@ -27,7 +27,7 @@ package final class SimulationRecording {
 
     private let wanted: SimulationWish.Moment?
     private var founding: ClusterState
-    private var tracker: ClusterTracker?
+    private var knowledge: ClusterKnowledge?
     private var events: [RecordedEvent] = []
     private var now = SimulationRecording.origin
     private var names: [MemberID: String] = [:]
@@ -86,22 +86,24 @@ package final class SimulationRecording {
 
     private func add(_ event: DataEvent) { events.append(RecordedEvent(at: now, event: event)) }
 
+    private func apply(_ evidence: ClusterEvidence) { knowledge?.apply(evidence, at: now) }
+
     private func add(_ frames: [NodeFrame]) { if !frames.isEmpty { add(.frames(frames)) } }
 
     private func take(_ event: SimulationEvent, microseconds: Int64) {
         now = Moment(milliseconds: microseconds / 1_000)
         if case .started(let id, let name, _) = event {
             names[id] = name
-            guard tracker != nil else { return founding.members.append(MemberState(id: id, name: name, endpoint: "\(name):2379")) }
+            guard knowledge != nil else { return founding.members.append(MemberState(id: id, name: name, endpoint: "\(name):2379")) }
         }
-        if tracker == nil {
-            tracker = ClusterTracker(founding, now: now)
+        if knowledge == nil {
+            knowledge = ClusterKnowledge(founding, at: now)
             for member in founding.members { start(member.id) }
         }
         var isNews = true
         switch event {
         case .started(let id, let name, let lost):
-            if tracker?.state.members.contains(where: { $0.id == id && $0.name == name }) == false { setMembers(Set(memberIDs).union([id]).sorted()) }
+            if knowledge?.cluster.members.contains(where: { $0.id == id && $0.name == name }) == false { setMembers(Set(memberIDs).union([id]).sorted()) }
             start(id)
             if let lost { noteLoss(lost, of: name) }
         case .ended(let id, let reason):
@@ -118,11 +120,11 @@ package final class SimulationRecording {
             isNews = !notes.isEmpty
             guard isNews || now - (sampledAt[id] ?? Self.origin) >= Self.figuresMilliseconds else { return }
             let status = replica.status()
-            tracker?.sawRevision(status.revision)
+            apply(.revision(status.revision))
             report(MemberObservation(ObserverMessage.response(member: id, notes: notes, status: status, at: time, wallMicroseconds: microseconds)))
         case .membersChanged(let ids): setMembers(ids)
         case .cut(let links): setCuts(links.map { .cut(from: $0.from, to: $0.to) })
-        case .fault(let text): tracker?.note(.note("simulator: \(text)", isBad: false), at: now)
+        case .fault(let text): apply(.event(.note("simulator: \(text)", isBad: false)))
         case .put(let began, let revision):
             let due = Self.origin.milliseconds * 1_000 + began / 1_000
             return add(
@@ -130,8 +132,8 @@ package final class SimulationRecording {
                     CanaryWrite(dueMicroseconds: due, tookMicroseconds: microseconds - due, outcome: revision == nil ? .failed : .acknowledged, revision: Revision(revision ?? 0))
                 ]))
         }
-        if let fresh = tracker?.takeEvents(), !fresh.isEmpty { add(.events(fresh)) }
-        guard let state = tracker?.state, isNews || now - stateAt >= Self.figuresMilliseconds else { return }
+        if let fresh = knowledge?.takeEvents(), !fresh.isEmpty { add(.events(fresh)) }
+        guard let state = knowledge?.cluster, isNews || now - stateAt >= Self.figuresMilliseconds else { return }
         stateAt = now
         add(.cluster(state))
     }
@@ -141,7 +143,7 @@ package final class SimulationRecording {
         sampledAt[node] = now
         if !reports.isEmpty { add(.raft(reports)) }
         for report in reports {
-            tracker?.receive(report)
+            apply(.raft([report]))
             if case .voteAsked = report.kind { campaigns[report.term, default: (now, 0)].candidates += 1 }
             guard case .elected = report.kind else { continue }
             campaigns[report.term] = nil
@@ -153,30 +155,33 @@ package final class SimulationRecording {
         }
         guard let sample = observation.state.map({ NodeSample($0, node: node, correction: 0) }) else { return }
         add(.samples([sample]))
-        tracker?.receive([sample], at: now)
+        apply(.samples([sample]))
     }
 
     private func noteLoss(_ entries: ClosedRange<UInt64>, of name: String) {
         let which = entries.count == 1 ? "entry \(entries.lowerBound)" : "entries \(entries.lowerBound) to \(entries.upperBound)"
-        tracker?.note(.note("\(name) starts without \(which): its disk had not finished the write", isBad: true), at: now)
+        apply(.event(.note("\(name) starts without \(which): its disk had not finished the write", isBad: true)))
         if wanted == .lostWrite, found == nil { found = now }
     }
 
     // MARK: Members and faults
 
-    private var memberIDs: [MemberID] { tracker?.state.members.map(\.id) ?? [] }
+    private var memberIDs: [MemberID] { knowledge?.cluster.members.map(\.id) ?? [] }
 
     private func setMembers(_ ids: [MemberID]) {
-        let learners = tracker?.state.members.filter { $0.role == .learner }.map(\.id) ?? []
-        tracker?.setMembers(ids.map { id in (id, names[id] ?? "", names[id].map { "\($0):2379" } ?? "", learners.contains(id)) }, at: now)
+        let learners = knowledge?.cluster.members.filter { $0.role == .learner }.map(\.id) ?? []
+        let listed = ids.map { id in
+            ListedMember(id: id, name: names[id] ?? "", endpoint: names[id].map { "\($0):2379" } ?? "", isLearner: learners.contains(id))
+        }
+        apply(.members(listed, isChange: true))
         setFaults(faults.map(\.fault).filter { $0.nodes.allSatisfy(ids.contains) })
     }
 
-    private func set(_ id: MemberID, _ process: NodeProcessState) { tracker?.receive(NodeEvent(node: id, atMilliseconds: now.milliseconds, process: process)) }
+    private func set(_ id: MemberID, _ process: NodeProcessState) { apply(.process(NodeEvent(node: id, at: now, process: process))) }
 
     private func start(_ id: MemberID) {
         set(id, .running)
-        tracker?.streamOpened(id, at: now)
+        apply(.streamOpened(id))
         setFaults(faults.map(\.fault).filter { $0 != .kill(id) })
     }
 
@@ -196,6 +201,6 @@ package final class SimulationRecording {
         }
         guard faults != before else { return }
         add(.faults(faults))
-        tracker?.receive(.faults(faults), at: now)
+        apply(.faults(faults))
     }
 }

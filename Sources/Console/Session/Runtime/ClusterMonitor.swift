@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckAuth
 import QuarterdeckConnections
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckPlayground
@@ -67,7 +68,7 @@ final class ClusterMonitor: Sendable {
         case .node(let event):
             observer.send(.report(.process(event)))
             guard event.process != .running, event.process != .starting else { return }
-            lose(event.node, at: Moment(milliseconds: event.atMilliseconds))
+            lose(event.node, at: event.at)
         case .newHistory(let reason, _): observer.send(.newHistory(reason: reason))
         case .memberLost, .loggedIn: break
         }
@@ -100,7 +101,7 @@ final class ClusterMonitor: Sendable {
         }
     }
 
-    func receive(logged events: [RaftEvent]) { if !events.isEmpty { observer.send(.report(.consensus(events))) } }
+    func receive(logged entries: [LogEntry]) { if !entries.isEmpty { observer.send(.report(.consensus(entries))) } }
 
     /// The user is changing the member, so it may be slow or gone for this long.
     func excuse(_ member: MemberID, seconds: Int64) { observer.send(.excuse(member, milliseconds: seconds * 1_000)) }
@@ -124,7 +125,8 @@ final class ClusterMonitor: Sendable {
 
     private func post(_ output: Observer.Output) {
         client.setLearnedEndpoints(output.verified)
-        if !output.logged.isEmpty { mailbox.post(.raft(output.logged)) }
+        if case let events = output.logged.compactMap(\.event), !events.isEmpty { mailbox.post(.raft(events)) }
+        if case let remarks = output.logged.compactMap(\.remark), !remarks.isEmpty { mailbox.post(.remarks(remarks)) }
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }

@@ -68,18 +68,15 @@ package struct Findings: Hashable, Sendable {
         /// Its data have the form that a release reads. Before 3.6, etcd does not report the form.
         func isStored(for release: Release) -> Bool { answer.flatMap { Release(reported: $0.storage) }.map { $0.minor <= release } ?? true }
 
-        fileprivate var evidence: MemberEvidence {
-            var evidence = MemberEvidence(id: id, name: name)
-            (evidence.isVoter, evidence.hasStarted) = (!isLearner, hasStarted)
-            guard let answer else {
-                evidence.connection = .silent(since: Moment(milliseconds: 0), reason: "no answer")
-                return evidence
-            }
-            evidence.connection = .answers
-            let hasLeader = answer.leader != 0
-            evidence.status = MemberEvidence.Status(
-                role: isLearner ? .learner : answer.leader == id ? .leader : .follower, hasLeader: hasLeader, leader: hasLeader ? answer.leader : nil)
-            return evidence
+        /// - Parameter isFollowed: a member names it as its leader.
+        fileprivate func state(isFollowed: Bool) -> MemberState {
+            let leads = answer.map { $0.leader == id } ?? isFollowed
+            var state = MemberState(
+                id: id, name: name, endpoint: "", role: isLearner ? .learner : leads ? .leader : .follower,
+                presence: answer == nil ? .unreachable(since: .epoch, reason: "no answer") : .up)
+            state.clientURLs = clientURLs
+            state.hearsLeader = answer.map { $0.leader != 0 }
+            return state
         }
     }
 
@@ -127,9 +124,11 @@ package struct Findings: Hashable, Sendable {
 
         /// By the rules that the console goes by. The answers are all of the same moment.
         var verdict: ClusterVerdict {
-            var evidence = ClusterEvidence(members.map(\.evidence))
-            evidence.checks = checks
-            return ClusterVerdict(evidence, at: checks?.at ?? Moment(milliseconds: 0))
+            let named = Set(members.compactMap(\.answer?.leader))
+            var cluster = ClusterState(name: "", kind: .attached)
+            cluster.members = members.map { $0.state(isFollowed: named.contains($0.id)) }
+            cluster.checks = checks
+            return cluster.verdict(at: checks?.at ?? .epoch)
         }
         var leader: Listed? {
             // Swift 6.3's optimizer stops with an ownership error if the leader is read from a temporary verdict.

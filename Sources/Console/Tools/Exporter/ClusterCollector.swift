@@ -172,7 +172,7 @@ package final class ClusterCollector: Sendable {
                 [("member", voter.name)], health.mayFail.contains(voter.name) ? 1 : 0)
         }
         for member in verdict.members {
-            page.add("quarterdeck_member_state", .gauge, "The member's state, judged from all sources.", [("member", member.name), ("state", "\(member.state)")], 1)
+            page.add("quarterdeck_member_state", .gauge, "The member's state, judged from all sources.", [("member", member.name), ("state", "\(member.standing)")], 1)
         }
         page.add("quarterdeck_voters", .gauge, "Voting members.", Double(quorum.voters))
         page.add("quarterdeck_voters_working", .gauge, "Voting members that work together.", Double(quorum.working))

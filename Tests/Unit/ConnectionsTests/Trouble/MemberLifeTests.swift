@@ -9,21 +9,22 @@ import Testing
 @Suite struct MemberLifeTests {
     private let bench = ObserverBench(TroubleCase(), .console)
 
-    private var lives: [MemberLife] { bench.observer.cluster.verdict(at: bench.cluster.now).members.map(\.life) }
+    private var verdicts: [MemberVerdict] { bench.observer.cluster.verdict(at: bench.cluster.now).members }
+    private var areServing: [Bool] { verdicts.map { $0.isReached && $0.state != .stopping && $0.state != .blocked } }
 
     @Test(arguments: 0..<3, 0..<5) func anOrderlyRestartIsOneAbsence(member: Int, phase: Int64) {
         bench.run(seconds: 20 + phase)
         bench.cluster.closing = [member]
         bench.run(seconds: 7)
-        #expect(lives[member] == .shuttingDown(isLogged: false))
+        #expect(verdicts[member].state == .stopping && verdicts[member].basis.source != .log)
         #expect(bench.health.problems.map(\.kind) == [.down(MemberID(UInt64(member + 1)))])
         bench.cluster.closing = []
         bench.cluster.trouble.faults = [TroubleCase.Fault(kind: "down", member: member)]
         bench.run(seconds: 7)
-        #expect(lives[member] == .gone)
+        #expect(verdicts[member].canBeStarted)
         bench.cluster.trouble.faults = []
         bench.run(seconds: 10)
-        #expect(bench.health.problems.map(\.cause) == [] && lives == [.serving, .serving, .serving])
+        #expect(bench.health.problems.map(\.cause) == [] && areServing == [true, true, true])
     }
 
     @Test(arguments: [[0], [1], [0, 1], [1, 2], [0, 1, 2]]) func hungStorageNeverAdvisesAStart(members: [Int]) {
@@ -33,7 +34,8 @@ import Testing
             bench.run(seconds: 1)
             #expect(!bench.health.problems.contains { $0.remedy.hasPrefix("Start") })
         }
-        #expect(lives == (0..<3).map { members.contains($0) ? .blocked : .serving })
+        #expect(verdicts.map { $0.state == .blocked } == (0..<3).map { members.contains($0) })
+        #expect(areServing == (0..<3).map { !members.contains($0) })
         #expect(bench.health.problems.contains { $0.remedy.contains("Check the storage") }, "\(bench.health.problems)")
     }
 
@@ -44,7 +46,7 @@ import Testing
         cluster.members = (1...3).map { number in
             var member = MemberState(
                 id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "", role: number == 1 ? .leader : .unknown,
-                health: .up)
+                presence: .up)
             member.hearsLeader = number == 1
             member.sampledAt = now
             member.peers =

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 
 /// The state of the Chaos screen. The row of the matrix is the console's selected node.

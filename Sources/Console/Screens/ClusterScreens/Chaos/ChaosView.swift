@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -103,16 +104,17 @@ extension ChaosScreen {
     }
 
     private func processText(_ member: MemberState) -> (String, Slot) {
-        switch member.health {
-        case .up, .isolated: return ("runs", .dim)
-        case .starting: return ("starting", .dim)
+        switch condition(of: member) {
+        case .starting where !member.isUp: return ("starting", .dim)
         case .paused: return ("‖ paused", .warn)
-        case .unreachable: return ("? unseen", .warn)
+        case _ where member.isUnreachable: return ("? unseen", .warn)
         case .down:
             for case .down(member.id, let shutdown) in faults.reversed().map(\.fault.effect) {
                 return (shutdown.tearsLog ? "✕ torn" : shutdown.isGraceful ? "✕ stopped" : "✕ killed", .down)
             }
             return ("✕ down", .down)
+        case .stopping: return ("‖ stopping", .warn)
+        default: return ("runs", .dim)
         }
     }
 

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckKeyScreens
 import QuarterdeckLedger
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// The progress of a learner in the last seconds.
 struct CatchUp: Hashable, Sendable {

@@ -102,15 +102,15 @@ extension Guide {
         let voters = cluster.members.filter { $0.role != .learner }
         let away = voters.filter { verdict[$0.id]?.works == false }
         let survivor = Guide.survivor(of: cluster, verdict)
-        let lives = away.map { (name: $0.name, life: verdict[$0.id]?.life ?? .unknown) }
+        let found = away.compactMap { verdict[$0.id] }
         var parts: [Part] = [.text(sentence)]
-        if !away.isEmpty, lives.allSatisfy({ $0.life == .gone }) {
+        if !away.isEmpty, found.allSatisfy(\.canBeStarted) {
             let missing = away.map(\.name).joined(separator: ", ")
             let text = "If the data of \(missing) are intact, start enough of them as they were. Nothing is lost."
             parts += [.heading("1  Start them again"), .text(text)]
         } else {
             let last = "Check the network and the peer certificates. If enough members return, nothing is lost."
-            let steps: [String] = MemberLife.advice(for: lives) + [last]
+            let steps: [String] = MemberVerdict.advice(for: found) + [last]
             parts += [.heading("1  Bring them back"), .text(steps.joined(separator: " "))]
         }
         parts += away.compactMap { $0.fatalRemedy(hasQuorum: false) }.map { Part.text($0) }

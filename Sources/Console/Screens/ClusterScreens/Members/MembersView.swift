@@ -26,7 +26,7 @@ extension MembersScreen {
         let newest = members.compactMap(cluster.programVersion).max { Release($0) < Release($1) }
         var columns: [Column<MemberState>] = [
             Column("NAME", nameWidth, rank: 0) { member in
-                .text(shownName(member), member.isUp ? .text : .dim, condition(of: member) == .leader ? .bold : [])
+                .text(shownName(member), member.isUp ? .text : .dim, standing(of: member) == .leader ? .bold : [])
             },
             Column("ROLE", 13, rank: 1, role), database(isSmallScreen ? 27 : 46),
             Column("UNUSED", 8, .right, rank: 5) { .text($0.isUp ? $0.holesBytes.map { Format.bytes(Int($0)) } : nil, .dim) },
@@ -78,7 +78,7 @@ extension MembersScreen {
     }
 
     private func role(_ member: MemberState) -> TableCell {
-        let role = role(of: member), isLeader = condition(of: member) == .leader
+        let role = role(of: member), isLeader = standing(of: member) == .leader
         var spans = [Span(role.glyph, role.slot), Span(" "), Span(role.label, role.slot == .follower ? .text : role.slot, isLeader ? .bold : [])]
         if let found = verdict[member.id], !found.works, let since = found.since { spans.append(Span(" " + Format.age(milliseconds: now - since), role.slot)) }
         return .spans(spans)
@@ -86,8 +86,8 @@ extension MembersScreen {
 
     private func role(of member: MemberState) -> (glyph: String, label: String, slot: Slot) {
         if !member.hasStarted { return ("○", "to start", .warn) }
-        let role = RoleLanes.text(condition(of: member), verdict[member.id]?.life)
-        return member.health == .starting && cluster.kind == .attached ? (role.glyph, "asked", role.slot) : role
+        let role = RoleLanes.text(condition(of: member))
+        return condition(of: member) == .starting && !member.isUp && cluster.kind == .attached ? (role.glyph, "asked", role.slot) : role
     }
 
     /// The errors that the member reports, and its own alarms. nil: not reported.

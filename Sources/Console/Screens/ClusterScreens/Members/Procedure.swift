@@ -200,7 +200,7 @@ package struct Procedure: Hashable, Sendable {
         guard let member = cluster.members.first(where: { $0.id == id }) else { return .over("it has been removed") }
         let verdict = cluster.verdict(at: now)
         let away = cluster.members.compactMap { $0.hasStarted ? verdict[$0.id] : nil }.filter { !$0.works }
-        if let down = away.first(where: { $0.state != .unknown }) {
+        if let down = away.first(where: { !$0.isUnseen }) {
             let state = down.state == .starting ? "has not answered yet" : "is away"
             return .wait(Holdup(reason: down.id == id ? "\(down.name) \(state)" : "\(down.name) \(state): no other member may be away during this step"))
         }

@@ -54,7 +54,7 @@ struct SpaceForm: FormContent {
         return Procedure(title: title, jobs, members: cluster.members)
     }
 
-    private static func missing(_ verdict: ClusterVerdict) -> [MemberVerdict] { verdict.members.filter { [.down, .hung, .paused, .cutOff].contains($0.state) } }
+    private static func missing(_ verdict: ClusterVerdict) -> [MemberVerdict] { verdict.members.filter(\.isMissing) }
 
     private static func names(_ members: [MemberVerdict], _ one: String, _ several: String) -> String {
         "\(members.map(\.name).joined(separator: ", ")) \(members.count == 1 ? one : several)"
@@ -82,7 +82,7 @@ struct SpaceForm: FormContent {
             let keepsServing = model.cluster.members.contains { $0.isQuotaOnUsedBytes == true }
             let rule = keepsServing ? "A member keeps serving while it is defragmented." : away
             lines.append([Span(rule, .dim)])
-            let unreached = model.verdict.members.filter { $0.works && !$0.isReached || $0.state == .unknown }
+            let unreached = model.verdict.members.filter { $0.works && !$0.isReached || $0.isUnseen }
             if !unreached.isEmpty {
                 lines.append([Span("\(Self.names(unreached, "cannot", "cannot")) be reached from here: defragment there by hand, then skip the step.", .warn)])
             }

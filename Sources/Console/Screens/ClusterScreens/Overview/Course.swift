@@ -14,7 +14,7 @@ extension OverviewScreen {
     struct Curve {
         var title: String
         /// The highest value between two times. nil: not measured.
-        var value: (Int64, Int64) -> Int?
+        var value: (Moment, Moment) -> Int?
         var text: (Int) -> String
         /// Its values are microseconds.
         var isTime = true
@@ -25,7 +25,7 @@ extension OverviewScreen {
 
     var curves: [Curve] {
         let writes = Curve(
-            title: "writes/s", value: { rates.highest(from: Moment(microseconds: $0), to: Moment(microseconds: $1)) },
+            title: "writes/s", value: { rates.highest(from: $0, to: $1) },
             text: { Format.count($0) }, isTime: false)
         return [writes] + state.latencies.map(curve)
     }
@@ -89,7 +89,7 @@ extension OverviewScreen {
         return Curve(
             title: source.title,
             value: { from, to in
-                let seconds = from / 1_000_000...max(from, to - 1) / 1_000_000
+                let seconds = from.second...max(from, to.justBefore).second
                 let isAwaited = seconds.lowerBound > newest && present - newest <= patience
                 return isAwaited ? slowest[newest] : seconds.compactMap { slowest[$0] }.max()
             }, text: { Format.milliseconds($0) })
@@ -122,7 +122,7 @@ extension OverviewScreen {
         var row = inside.row
         if inside.rows > curves.count {
             canvas.text("leader", inside.column, row, .ink(.text))
-            canvas.leaders(elections.lanes, axis, row, until: now.microseconds, term: term)
+            canvas.leaders(elections.lanes, axis, row, until: now, term: term)
             row += 1
         }
 
@@ -139,7 +139,7 @@ extension OverviewScreen {
     }
 
     /// nil: the member was not seen to win an election before that time, and does not lead now.
-    private func term(of leader: MemberID, at time: Int64) -> Term? {
+    private func term(of leader: MemberID, at time: Moment) -> Term? {
         let won = elections.elections.last { $0.electedAt.map { $0 <= time } == true }
         if let won, won.leader == leader { return won.term }
         let isUnchanged = elections.elections.last.map { $0.end <= time } ?? true
@@ -150,9 +150,9 @@ extension OverviewScreen {
     private func tops(of curves: [Curve], _ axis: TimeAxis) -> [Int] {
         let own = curves.map { curve in
             // The value of one second counts once, however many columns it has.
-            let step: Int64 = max(1_000_000, axis.microsecondsPerColumn)
-            let starts = stride(from: axis.start, to: axis.end, by: Int(step))
-            let values: [Int?] = starts.map { curve.value($0, $0 + step) }
+            let step = max(.seconds(1), axis.perColumn)
+            let starts = sequence(first: axis.start) { $0.later(by: step) }.prefix { $0 < axis.end }
+            let values: [Int?] = starts.map { curve.value($0, $0.later(by: step)) }
             return ChartScale.top(of: values, atLeast: curve.isTime ? ChartScale.calmMicroseconds : 10)
         }
         let time = zip(curves, own).filter(\.0.isTime).map(\.1).max() ?? 0
@@ -165,11 +165,11 @@ extension OverviewScreen {
         canvas.textRight(rect.rows > 1 ? end : "0–" + end, endingAt: axis.column - 1, rect.row, .ink(.faint))
         if rect.rows > 1 { canvas.textRight("0", endingAt: axis.column - 1, rect.endRow - 1, .ink(.faint)) }
         canvas.curve(
-            axis, rect, maximum: top, until: now.microseconds,
+            axis, rect, maximum: top, until: now,
             slot: { curve.isTime ? Self.slot(ofMicroseconds: $0) : .series1 },
             peak: { "peak " + curve.text($0) }, value: curve.value)
         // The last second is known when it is over.
-        if let last = curve.value(now.microseconds - 1_500_000, now.microseconds) {
+        if let last = curve.value(now.earlier(by: .milliseconds(1_500)), now) {
             canvas.textRight(curve.text(last), endingAt: rect.endColumn, rect.endRow - 1, .ink(.title, .bold))
         } else {
             canvas.textRight("—", endingAt: rect.endColumn, rect.endRow - 1, .ink(.faint))

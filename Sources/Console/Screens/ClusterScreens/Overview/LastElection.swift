@@ -6,7 +6,7 @@ import QuarterdeckWidgets
 /// Tells a failover on the Overview.
 extension OverviewScreen {
     /// After this time, the events have the place of an election again.
-    private static let shownMicroseconds: Int64 = 120_000_000
+    private static let shownTime = TimeSpan.minutes(2)
     /// The headline reports the election for this time.
     private static let toldMilliseconds: Int64 = 30_000
 
@@ -14,7 +14,7 @@ extension OverviewScreen {
         guard let election = elections.pending ?? elections.elections.last, election.cause != .firstLeader else {
             return nil
         }
-        return election.electedAt == nil || now.microseconds - election.end < Self.shownMicroseconds ? election : nil
+        return election.electedAt == nil || now.since(election.end) < Self.shownTime ? election : nil
     }
 
     /// The event of the last change of the leader.
@@ -39,6 +39,6 @@ extension OverviewScreen {
     }
 
     private func age(of election: Election) -> String {
-        Format.age(milliseconds: max(0, now.microseconds - election.end) / 1_000) + " ago"
+        Format.age(now.since(election.end)) + " ago"
     }
 }

@@ -50,8 +50,7 @@ struct NodePage: Overlay {
 extension Model {
     fileprivate func drawNodePage(_ id: MemberID, _ scroll: Int, _ canvas: inout Canvas) {
         guard let member = cluster.members.first(where: { $0.id == id }) else { return }
-        let state = condition(of: member)
-        let role = RoleLanes.text(state, verdict[id]?.life)
+        let role = RoleLanes.text(condition(of: member))
         var rows: [(String, [Span])] = []
         func fact(_ label: String, _ text: String?, _ slot: Slot = .text) { rows.append((label, [Span(text ?? "—", text == nil ? .faint : slot)])) }
         rows.append(("role", [Span("\(role.glyph) \(role.label)", role.slot, .bold)]))

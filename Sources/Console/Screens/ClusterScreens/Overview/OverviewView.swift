@@ -55,7 +55,7 @@ extension OverviewScreen {
     /// A member, judged once for all cells of its row.
     private struct NodeRow {
         var member: MemberState
-        var state: RoleLanes.State
+        var state: MemberCondition
         /// It does not run, or not yet: only its last figures are known.
         var isGone: Bool
         /// Its figures are old.
@@ -63,7 +63,7 @@ extension OverviewScreen {
     }
 
     private func row(of member: MemberState) -> NodeRow {
-        let state = condition(of: member), age = member.sampledAt.map { now - $0 } ?? 0
+        let state = standing(of: member), age = member.sampledAt.map { now - $0 } ?? 0
         return NodeRow(member: member, state: state, isGone: !member.isUp || state == .starting, isStale: age > 3 * max(1_000, cluster.periodMilliseconds))
     }
 
@@ -114,7 +114,7 @@ extension OverviewScreen {
     }
 
     private func role(_ row: NodeRow) -> TableCell {
-        let (glyph, known, slot) = RoleLanes.text(row.state, verdict[row.member.id]?.life), isLeader = row.state == .leader
+        let (glyph, known, slot) = RoleLanes.text(condition(of: row.member)), isLeader = row.state == .leader
         // Nodes of others were running before they were asked.
         let label = row.state == .starting && cluster.kind == .attached ? "asked" : known
         return .spans([Span(glyph, slot), Span(" "), Span(label, isLeader || row.isGone ? slot : row.isStale ? .dim : .text, isLeader ? .bold : [])])
@@ -128,7 +128,7 @@ extension OverviewScreen {
 
     private func upTime(_ row: NodeRow) -> TableCell {
         if let found = verdict[row.member.id], let since = found.since, !found.works || !found.isReached {
-            let role = RoleLanes.text(found.state, found.life)
+            let role = RoleLanes.text(found.state)
             return .text("\(found.works ? "?" : role.glyph) \(Format.age(milliseconds: now - since))", found.works ? .warn : role.slot)
         }
         return .text(row.member.startedAt.map { Format.age(milliseconds: now - $0) }, .dim)

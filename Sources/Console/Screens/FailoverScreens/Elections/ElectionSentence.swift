@@ -6,7 +6,7 @@ import QuarterdeckWidgets
 /// The two lines above the panels: who took over, how long writes stopped, and why.
 extension ElectionsScreen {
     /// The usual time limit of a request.
-    private static let longWaitMicroseconds: Int64 = 5_000_000
+    private static let longWait = TimeSpan.seconds(5)
 
     /// An election that is under way in the picture comes first. The news of the logs replace the second line, except
     /// in the story of an election.
@@ -60,7 +60,7 @@ extension ElectionsScreen {
             return sentence
         }
         guard election.electedAt != nil else {
-            let length = Format.span(milliseconds: elapsed(world.elections.clock, in: election) / 1_000)
+            let length = Format.span(elapsed(world.elections.clock, in: election))
             return Sentence(.bad, "No leader for \(length): writes wait.", next: storyLine(of: election))
         }
         if election.cause == .firstLeader {
@@ -72,7 +72,7 @@ extension ElectionsScreen {
 
     /// A log that is not understood must not look like a quiet night. nil: no log is read.
     private var logsLine: Sentence.Line? {
-        let logs = elections.coverage
+        let logs = elections.logs.coverage
         guard !logs.isEmpty, cluster.kind == .attached else { return nil }
         guard elections.changes.isEmpty else {
             let count = Format.plural(Int64(elections.changes.count), "change")
@@ -102,7 +102,7 @@ extension ElectionsScreen {
         let programs = programSentence(of: election)
         var tone: Sentence.Tone = programs?.tone ?? .good == .good ? .good : .neutral
         if election.record.outage == nil { tone = .neutral }
-        if election.record.outage?.atLeast ?? 0 >= Self.longWaitMicroseconds { tone = .warning }
+        if election.record.outage?.atLeast ?? .zero >= Self.longWait { tone = .warning }
         if let lost = election.check?.lost, lost > 0 {
             let loss = "\(Format.plural(Int64(lost), "acknowledged write")) lost."
             (tone, texts) = (.bad, ["\(texts[0]) \(loss)", "\(change) \(loss)", loss])

@@ -28,7 +28,7 @@ extension ElectionsScreen {
         func name(_ id: MemberID?) -> String? { id.map(self.name(of:)) }
         let record = election.record
         out.member("number", Int64(election.number))
-        out.member("atMicroseconds", election.lostAt)
+        out.member("atMicroseconds", election.lostAt.microseconds)
         out.member("fromTerm", election.fromTerm.map { Int64(clamping: $0.rawValue) })
         out.member("term", Int64(clamping: election.term.rawValue))
         out.member("previousLeader", name(election.previous))
@@ -39,7 +39,7 @@ extension ElectionsScreen {
         out.member("exact", !election.isOutline && (election.noLeader != nil || election.cause == .firstLeader))
         if election.isSlowed { out.member("slowMotion", true) }
         let tolerance = [record.noLeader, record.outage].compactMap { $0?.middle?.tolerance }.max()
-        out.member("toleranceMicroseconds", tolerance == 0 ? nil : tolerance)
+        out.member("toleranceMicroseconds", tolerance == .zero ? nil : tolerance)
         let lists = [
             ("supporters", election.supporters), ("votedFor", election.votedFor), ("missingLogs", election.missingLogs),
         ]
@@ -65,7 +65,7 @@ extension ElectionsScreen {
             out.member(key + "AtLeast", estimate?.atLeast)
             out.member(key + "AtMost", estimate?.atMost)
         }
-        out.member("untilFirstCommit", election.committedAt.map { $0 - election.lostAt })
+        out.member("untilFirstCommit", election.committedAt?.since(election.lostAt))
         if let clients = election.clients {
             out.object("clients") {
                 $0.member("gap", record.outage?.middle?.value)
@@ -83,7 +83,7 @@ extension ElectionsScreen {
         out.member("remark", election.remark)
         out.array("steps") { list in
             for step in elections.steps(of: election) {
-                list.element { $0.object { $0.member("after", step.at - election.lostAt); $0.member("what", step.text) } }
+                list.element { $0.object { $0.member("after", step.at.since(election.lostAt)); $0.member("what", step.text) } }
             }
         }
     }
@@ -127,6 +127,8 @@ struct IndentedJSONWriter {
         key(name)
         text += String(value)
     }
+
+    mutating func member(_ name: String, _ span: TimeSpan?) { member(name, span?.microseconds) }
 
     mutating func member(_ name: String, _ values: [String]) {
         key(name)

@@ -186,13 +186,13 @@ extension ElectionsScreen {
     private var runningNodeObstacle: Obstacle? {
         if let timeObstacle { return timeObstacle }
         guard let member = selectedMember else { return "no node yet" }
-        let isDown = elections.picture(at: elections.clock + 999)[member.id]?.state == .down
+        let isDown = elections.picture(at: present)[member.id]?.state == .down
         return isDown ? "\(member.name) is down: R restarts it" : nil
     }
 
     private var timerObstacle: Obstacle? {
         if let runningNodeObstacle { return runningNodeObstacle }
-        guard let member = selectedMember, elections.picture(at: elections.clock + 999)[member.id]?.timer == nil else {
+        guard let member = selectedMember, elections.picture(at: present)[member.id]?.timer == nil else {
             return nil
         }
         return "\(member.name) has no running election timer: ↑↓ select a follower"

@@ -49,7 +49,7 @@ struct ElectionsScreen: Screen {
         if isRunning, state.step == nil, picture.hasFrames {
             return now.advanced(byMilliseconds: Model.animationMilliseconds)
         }
-        return state.right == nil ? now.advanced(byMilliseconds: max(250, state.perColumn / 1_000)) : nil
+        return state.right == nil ? now.later(by: max(.milliseconds(250), state.perColumn)) : nil
     }
 
     func hint(of verb: Verb) -> String? {

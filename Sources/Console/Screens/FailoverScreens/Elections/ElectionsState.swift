@@ -9,7 +9,7 @@ struct ElectionsState: Sendable {
     /// The zoom to come back to when following again.
     var liveZoomNow = ElectionsState.liveZoom
     /// The right edge of the timeline; nil: now, always.
-    var right: Int64?
+    var right: Moment?
     /// Number of the election shown; nil: the newest.
     var selection: Int?
     /// The election that fills the timeline by itself, since it has just ended. The first key ends that.
@@ -45,14 +45,14 @@ struct ElectionsState: Sendable {
     var layoutKind = ElectionsLayout.Kind.story
     var focus = Panel.nodes
 
-    /// Microseconds a column.
-    static let zooms: [Int64] = [
+    /// The time of a column.
+    static let zooms: [TimeSpan] = [
         100, 200, 300, 500, 700, 1_000, 2_000, 3_000, 5_000, 7_000, 10_000, 15_000, 25_000, 50_000, 100_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000, 15_000_000,
         60_000_000,
-    ]
+    ].map(TimeSpan.microseconds)
     /// A failover of a second is ten columns.
-    static let liveZoom = zooms.firstIndex(of: 100_000)!
-    static let slowZoom = zooms.firstIndex(of: 500_000)!
+    static let liveZoom = zooms.firstIndex(of: .milliseconds(100))!
+    static let slowZoom = zooms.firstIndex(of: .milliseconds(500))!
 
     init() { steps.isUnmarked = true }
 
@@ -62,5 +62,5 @@ struct ElectionsState: Sendable {
         set { if let newValue { steps.select(newValue) } else { steps.isUnmarked = true } }
     }
 
-    var perColumn: Int64 { ElectionsState.zooms[zoom] }
+    var perColumn: TimeSpan { ElectionsState.zooms[zoom] }
 }

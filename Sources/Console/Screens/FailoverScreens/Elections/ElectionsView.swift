@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -43,10 +44,14 @@ extension ElectionsScreen {
             right: [Span("c", .key, .bold), Span(" one election", .dim)])
         let labels = 10, width = inside.columns - labels
         guard width > 20, inside.rows > 5 else { return }
-        let longest = max(a.end - a.lostAt, b.end - b.lostAt, 1_000), step = ElectionsState.zooms.first { $0 * Int64(width) * 5 >= longest * 6 } ?? ElectionsState.zooms.last!, lead = Int64(width / 12)
-        func axis(_ election: Election) -> TimeAxis { TimeAxis(column: inside.column + labels, columns: width, start: election.lostAt - lead * step, microsecondsPerColumn: step) }
-        let first = axis(a), distance = Self.distances.first { $0 / step >= 14 } ?? 3_600_000_000
-        canvas.labels(first, inside.row, stride(from: 0, to: (Int64(width) - lead) * step, by: Int64.Stride(distance)).map { at in (first.column + Int(lead + at / step), [Span(Format.relative(at), .faint)]) })
+        let longest = max(a.end.since(a.lostAt), b.end.since(b.lostAt), .milliseconds(1))
+        let step = ElectionsState.zooms.first { $0 * Int64(width * 5) >= longest * 6 } ?? ElectionsState.zooms.last!
+        func axis(_ election: Election) -> TimeAxis {
+            TimeAxis(column: inside.column + labels, columns: width, start: election.lostAt.earlier(by: step * Int64(width / 12)), perColumn: step)
+        }
+        let first = axis(a), distance = Self.distances.first { $0.count(of: step) >= 14 } ?? .minutes(60)
+        let ticks = sequence(first: a.lostAt) { $0.later(by: distance) }.prefix { $0 < first.end }
+        canvas.labels(first, inside.row, ticks.map { (first.column(of: $0) ?? 0, [Span(Format.relative($0.since(a.lostAt)), .faint)]) })
         var row = inside.row + 1
         let air = inside.rows >= 9 ? 1 : 0
         for election in [a, b] where row + 1 < inside.endRow {
@@ -54,7 +59,7 @@ extension ElectionsScreen {
             canvas.text("#\(election.number)", inside.column, row, .ink(election.number == a.number ? .accent : .text, .bold))
             canvas.text(writer(of: election).label, inside.column, row + 1, .ink(.text))
             for column in axis.column..<axis.endColumn {
-                let (scalar, slot) = Self.phaseGlyph(election, axis.time(of: column), axis.time(of: column) + step)
+                let (scalar, slot) = Self.phaseGlyph(election, axis.time(of: column), axis.time(of: column + 1))
                 canvas.glyph(scalar, column, row, .ink(slot))
             }
             drawClients(&canvas, axis, row + 1)
@@ -66,8 +71,8 @@ extension ElectionsScreen {
         canvas.spans(legend.flatMap { [Span($0, $1), Span(" \($2)   ", .faint)] }, inside.column, row, width: inside.columns)
     }
 
-    private static func phaseGlyph(_ election: Election, _ from: Int64, _ to: Int64) -> (Unicode.Scalar, Slot) {
-        func holds(_ at: Int64?) -> Bool { at.map { $0 >= from && $0 < to } ?? false }
+    private static func phaseGlyph(_ election: Election, _ from: Moment, _ to: Moment) -> (Unicode.Scalar, Slot) {
+        func holds(_ at: Moment?) -> Bool { at.map { $0 >= from && $0 < to } ?? false }
         if holds(election.electedAt) { return ("♛", .leader) }
         if holds(election.committedAt) { return ("✓", .ok) }
         if let elected = election.electedAt, from >= elected { return ("━", .leader) }
@@ -117,7 +122,7 @@ extension ElectionsScreen {
     /// The most important first.
     private func costs(of election: Election, _ other: Election?) -> [Cost] {
         let isOver = election.electedAt != nil
-        func reference(_ value: (Election) -> Int64?) -> String? { (other == nil ? elections.median(value) : other.flatMap(value)).map { Format.exact($0) } }
+        func reference(_ value: (Election) -> TimeSpan?) -> String? { (other == nil ? elections.median(value) : other.flatMap(value)).map { Format.exact($0) } }
         func count(_ value: Int?) -> String? { value.map { Format.count($0) } }
         let noLeader = elapsed(election.electedAt ?? elections.clock, in: election)
         let outage = election.isSlowed ? nil : election.record.outage
@@ -126,7 +131,7 @@ extension ElectionsScreen {
             Cost(title: "no writes", text: outage?.text, shortText: outage?.shortText, reference: reference(\.noWrites)),
             Cost(
                 title: election.isSlowed ? "no leader, by the nodes' clocks" : "no leader",
-                text: isOver ? vacancy?.text : "\(Format.span(milliseconds: noLeader / 1_000)) so far",
+                text: isOver ? vacancy?.text : "\(Format.span(noLeader)) so far",
                 shortText: isOver ? vacancy?.shortText : nil, slot: isOver ? .title : .bad,
                 reference: reference(\.noLeader)),
         ]
@@ -150,20 +155,18 @@ extension ElectionsScreen {
 
     // MARK: The list
 
-    private static let dayMicroseconds: Int64 = 86_400_000_000
-
     private func drawElectionList(_ canvas: inout Canvas, _ rect: Rect) {
         let isLarge = rect.columns >= 162
-        func exact(_ value: Int64?, _ slot: Slot) -> TableCell { .text(value.map(Format.exact), slot) }
+        func exact(_ value: TimeSpan?, _ slot: Slot) -> TableCell { .text(value.map(Format.exact), slot) }
         // Logs reach back for days.
-        let hasOldOnes = elections.elections.first.map { elections.clock - $0.lostAt >= Self.dayMicroseconds } ?? false
+        let hasOldOnes = elections.elections.first.map { elections.clock.since($0.lostAt) >= .minutes(24 * 60) } ?? false
         var columns: [Column<Election>] = [
             Column("#", 4, rank: 0) { election in
                 let mark = state.bookmark == election.number ? Span(" ★", .accent) : state.compared == election.number ? Span(" ◂", .accent) : Span("")
                 return .spans([Span(String(election.number), .text, .bold), mark])
             },
             Column("WHEN", hasOldOnes ? 20 : 9, rank: 2) { election in
-                let at = Moment(microseconds: election.lostAt)
+                let at = election.lostAt
                 return .text(hasOldOnes ? Format.dayAndClock(at, zone: timeZone) : Format.clock(at, zone: timeZone), .dim)
             },
             Column("LEADER", max(9, 2 * min(10, elections.lanes.map(\.name.cellWidth).max() ?? 3) + 3), rank: 1) { election in
@@ -172,7 +175,7 @@ extension ElectionsScreen {
             Column("CAUSE", 20, rank: 4, isFlexible: true) { .text(cause(of: $0) + ($0.splitVotes > 0 ? ", split vote ×\($0.splitVotes)" : ""), .dim) },
             Column("NO LEADER", 10, .right, rank: 1) { election in
                 if election.isSlowed { return .text("slowed", .warn) }
-                if election.electedAt == nil { return .text(Format.span(milliseconds: (elections.clock - election.lostAt) / 1_000), .bad) }
+                if election.electedAt == nil { return .text(Format.span(elections.clock.since(election.lostAt)), .bad) }
                 return election.cause == .firstLeader ? .empty : .text(election.record.noLeader?.shortText, .dim)
             },
             Column("NO WRITES", 10, .right, rank: 3) { election in
@@ -193,7 +196,7 @@ extension ElectionsScreen {
             columns.insert(Column("TERM", 9, rank: 9) { .text(($0.fromTerm.map { "\($0) → " } ?? "") + ($0.electedAt == nil ? "?" : "\($0.term)"), .dim) }, at: 2)
             columns.append(Column("RETRIED", 8, .right, rank: 9) { .text($0.clients.map { Format.count($0.retried) }, .dim) })
         }
-        let gaps = elections.coverage.isEmpty ? nil : elections.missingTermsText
+        let gaps = elections.logs.coverage.isEmpty ? nil : elections.missingTermsText
         drawList(
             &canvas, rect, .elections, title: [Span("All elections", .title, .bold)],
             right: gaps.map { [Span("not in the logs: \($0)", .dim)] } ?? [], Table(elections.listed, columns, empty: [invitation]))

@@ -18,7 +18,7 @@ struct Experiment: Hashable, Sendable {
 
     var goal: Goal
     /// Earlier events do not reach the goal.
-    var since: Int64
+    var since: Moment
     var isDone = false
     /// The node that the guide has selected for the user.
     var selected: MemberID?
@@ -82,13 +82,13 @@ extension ElectionsScreen {
     /// Notices the goal, and selects the node that the next key needs.
     mutating func settleExperiment() {
         guard let experiment = state.experiment, !experiment.isDone, moment == nil else { return }
-        let reachedAt: Int64? =
+        let reachedAt: Moment? =
             switch experiment.goal {
             case .splitVote: state.ballots.last { $0.outcome == .split }?.at
             case .shortLog: elections.frames.shortLogs.last?.at
             case .lostWrite: elections.frames.losses.last { $0.leader != nil }?.at
             }
-        state.experiment?.isDone = reachedAt ?? .min > experiment.since
+        state.experiment?.isDone = reachedAt ?? .distantPast > experiment.since
         let node = next(for: experiment.goal).node
         if let node, node != experiment.selected { console.members.select(node) }
         state.experiment?.selected = node
@@ -96,7 +96,7 @@ extension ElectionsScreen {
 
     private func next(for goal: Experiment.Goal) -> Advice {
         let voters = picture.nodes.filter(\.isVoter)
-        let allowed: MemberVerdict.State = goal == .lostWrite ? .cutOff : .down
+        let allowed: MemberCondition = goal == .lostWrite ? .cutOff : .down
         let away = voters.filter { [.down, .cutOff, .paused].contains($0.state) }
         guard away.count <= 1, away.allSatisfy({ $0.state == allowed }) else { return Self.heal }
         let present = voters.filter(\.takesPart)

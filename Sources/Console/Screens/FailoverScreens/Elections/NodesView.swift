@@ -73,7 +73,7 @@ extension ElectionsScreen {
             .fitted { width in [Span(texts.first { $0.cellWidth < width } ?? "", slot)] }
         }
         if node.isOld {
-            let age = Format.age(milliseconds: (picture.at - frame.atMicroseconds) / 1_000)
+            let age = Format.age(picture.at.since(frame.at))
             return fitting(.faint, "last report \(age) ago", "as of \(age) ago", "\(age) ago")
         }
         guard let timer = node.timer else {

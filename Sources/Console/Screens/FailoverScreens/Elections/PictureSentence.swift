@@ -6,19 +6,19 @@ import QuarterdeckWidgets
 /// The sentences about the picture: the state of an election, and the news of the logs.
 extension ElectionsScreen {
     /// The nodes' time for which an event stays in the sentence.
-    static let newsMicroseconds: Int64 = 10_000_000
+    static let newsTime = TimeSpan.seconds(10)
 
-    func isNews(_ at: Int64) -> Bool {
-        at <= picture.at && elections.time.nodeMicroseconds(from: at, to: picture.at) < Self.newsMicroseconds
+    func isNews(_ at: Moment) -> Bool {
+        at <= picture.at && elections.time.nodeTime(from: at, to: picture.at) < Self.newsTime
     }
 
     /// The first line while no node leads a majority. nil: a node does, or too few take part to elect one.
     func headline(of election: Election) -> Sentence.Line? {
         let voters = picture.nodes.filter { $0.takesPart && $0.isVoter && $0.frame != nil }
         guard picture.leader == nil, voters.count >= picture.quorum else { return nil }
-        let passed = elections.time.nodeMicroseconds(from: election.lostAt, to: picture.at)
+        let passed = elections.time.nodeTime(from: election.lostAt, to: picture.at)
         let texts = progress(among: voters)
-        let long = "No leader for \(Format.span(milliseconds: passed / 1_000)). \(texts[0])"
+        let long = "No leader for \(Format.span(passed)). \(texts[0])"
         return Sentence.Line(tone: .bad, texts: [long] + texts.map { "No leader. \($0)" } + texts.suffix(1))
     }
 
@@ -62,7 +62,7 @@ extension ElectionsScreen {
             let fact = "\(node.name) is isolated. Its \(entries) \(isOne ? "is" : "are") \(place)"
             return ["\(fact), and cannot be committed.", "\(fact).", "\(node.name) cannot commit its \(entries)."]
         }
-        var news: [(at: Int64, texts: [String])] = []
+        var news: [(at: Moment, texts: [String])] = []
         if let loss = elections.frames.losses.last(where: { $0.at <= picture.at }) {
             news.append((loss.at, texts(of: loss)))
         }
@@ -72,7 +72,7 @@ extension ElectionsScreen {
         if let split = state.ballots.last(where: { $0.outcome == .split }), picture.leader == nil {
             news.append((split.at, ["Each node votes once in a term. New random timers decide who tries again."]))
         }
-        let since = moment == nil ? .min : shown?.lostAt ?? .min
+        let since = moment == nil ? .distantPast : shown?.lostAt ?? .distantPast
         return news.filter { isNews($0.at) && $0.at >= since }.max { $0.at < $1.at }?.texts
     }
 

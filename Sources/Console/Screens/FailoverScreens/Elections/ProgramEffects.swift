@@ -47,7 +47,8 @@ extension ElectionsScreen {
         let election = shown
         let basis = ProgramEffects.Basis(
             generation: world.clients.generation, second: world.now.second,
-            election: election.map { [Int64($0.number), $0.lostAt, $0.end] } ?? [], isSelected: state.selection != nil)
+            election: election.map { [Int64($0.number), $0.lostAt.microseconds, $0.end.microseconds] } ?? [],
+            isSelected: state.selection != nil)
         guard basis != state.effects.basis else { return }
         let time = world.now
         let programs = world.clients.programs.filter { !$0.isObserver && $0.report.summedPrograms == 0 }
@@ -58,7 +59,7 @@ extension ElectionsScreen {
             basis.isSelected ? effects.impacts : impacts(on: programs, during: time.earlier(by: .minutes(1))...time)
         effects.tracks = lanes.map { Self.track(of: $0, at: time) }
         for other in programs.isEmpty ? [] : world.elections.listed {
-            let age = time.since(Moment(microseconds: other.end))
+            let age = time.since(other.end)
             if age > Self.lateReportTime, let known = state.effects.failedCounts[other.number] {
                 effects.failedCounts.updateValue(known, forKey: other.number)
                 continue
@@ -73,10 +74,10 @@ extension ElectionsScreen {
     private func impacts(of election: Election, on programs: [ClientProgram]) -> [ClientImpact] {
         guard election.cause != .firstLeader else { return [] }
         let time = world.now
-        let lostAt = Moment(microseconds: election.lostAt)
-        let end = election.electedAt == nil ? time : Moment(microseconds: election.end).later(by: Self.aftermath)
-        let recovery = (election.committedAt ?? election.electedAt).map(Moment.init(microseconds:)) ?? time
-        let lostAfter = election.record.lostAfter.map(Moment.init(microseconds:)) ?? lostAt
+        let lostAt = election.lostAt
+        let end = election.electedAt == nil ? time : election.end.later(by: Self.aftermath)
+        let recovery = (election.committedAt ?? election.electedAt) ?? time
+        let lostAfter = election.record.lostAfter ?? lostAt
         let start = min(lostAfter, lostAt).earlier(by: .milliseconds(50))
         return impacts(on: programs, during: start...max(lostAt, end), recovery: recovery)
     }

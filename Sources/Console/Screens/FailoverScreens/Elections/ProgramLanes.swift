@@ -35,12 +35,12 @@ extension ElectionsScreen {
     /// A lane of several programs shows the worst sign of each moment.
     func drawLane(of lane: ProgramLane, _ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
         let derivedAt = state.effects.at
-        let start = Moment(microseconds: axis.start)
-        let end = Moment(microseconds: axis.end)
+        let start = axis.start
+        let end = axis.end
         func fill(_ from: Moment, _ to: Moment, _ glyph: Unicode.Scalar, _ slot: Slot) {
             let last = to >= derivedAt ? max(to, world.now) : to
             guard from < end, to >= start || to >= derivedAt,
-                let columns = axis.columns(from: from.microseconds, to: last.microseconds)
+                let columns = axis.columns(from: from, to: last)
             else { return }
             canvas.fill(Rect(column: columns.lowerBound, row: row, columns: columns.count, rows: 1), glyph, .ink(slot))
         }
@@ -49,7 +49,7 @@ extension ElectionsScreen {
         for wait in waits where wait.upperBound < derivedAt { fill(wait.upperBound, wait.upperBound, "●", .ok) }
         // The answer to one program does not interrupt the wait of another.
         for wait in waits {
-            let isWide = axis.column(of: wait.lowerBound.microseconds) != axis.column(of: wait.upperBound.microseconds)
+            let isWide = axis.column(of: wait.lowerBound) != axis.column(of: wait.upperBound)
             if isWide || wait.upperBound >= min(end, derivedAt) { fill(wait.lowerBound, wait.upperBound, "╌", .warn) }
         }
         // In the live timeline no text names the absent program, so a shared lane would accuse all of them.
@@ -58,7 +58,7 @@ extension ElectionsScreen {
             fill(absence.time.lowerBound, absence.time.upperBound, "?", absence.hasLostConnection ? .bad : .warn)
         }
         for failure in lane.tracks.flatMap(\.failures) {
-            if let column = axis.column(of: failure.microseconds) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
+            if let column = axis.column(of: failure) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
         let width = figuresWidth - 2
         guard width > 0, shown?.isSlowed == false else { return }

@@ -33,15 +33,15 @@ extension ElectionsScreen {
 
     /// Says how much of the logs was read, so that an unread one does not look like a quiet night.
     private var coverage: [String] {
-        guard !elections.coverage.isEmpty, cluster.kind == .attached else { return [] }
+        guard !elections.logs.coverage.isEmpty, cluster.kind == .attached else { return [] }
         let terms = elections.missingTermsText.map { ["The logs have no election of \($0)."] } ?? []
-        return terms + elections.coverage.map { $0.text(zone: timeZone) + "." }
+        return terms + elections.logs.coverage.map { $0.text(zone: timeZone) + "." }
     }
 
     /// Says which steps are missing, from the longest form to the shortest.
     private func gap(in election: Election) -> [String]? {
         guard !cluster.isPushed else { return nil }
-        if election.isOutline, !elections.hasLogs {
+        if election.isOutline, elections.logs.isEmpty {
             return [
                 "For each vote, add etcd's logs: --logs NAME=FILE, or a in 0 Log.",
                 "For each vote, attach with --logs.",

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -23,10 +24,9 @@ extension ElectionsScreen {
 
     var timelineWidth: Int { max(1, bodyRect.content.columns - labelWidth - figuresWidth) }
 
-    /// The left edge, on a grid of whole columns.
-    var timelineStart: Int64 {
-        let step = state.perColumn, end = ((state.right ?? elections.clock) + step) / step * step
-        return end - Int64(timelineWidth) * step
+    var timelineAxis: TimeAxis {
+        let plot = timelinePlot
+        return TimeAxis(column: plot.column, columns: plot.columns, perColumn: state.perColumn, until: state.right ?? elections.clock)
     }
 
     /// The election that the axis is about. nil: it is about the present.
@@ -36,9 +36,9 @@ extension ElectionsScreen {
 
     func drawTimeline(_ canvas: inout Canvas, _ rect: Rect) {
         let (plot, elections, centre, step) = (timelinePlot, elections, centre, state.perColumn)
-        let axis = TimeAxis(column: plot.column, columns: plot.columns, start: timelineStart, microsecondsPerColumn: step)
+        let axis = timelineAxis
         let labelWidth = plot.column - rect.content.column
-        let span = Int64(axis.columns) * step / 1_000
+        let span = axis.length.milliseconds
         var title = "Last \(span < 120_000 ? "\(span / 1_000) s" : Format.age(milliseconds: span))", keys: [Span] = []
         if let centre {
             title = centre.electedAt == nil ? "No leader" : "Election \(centre.number) of \(elections.elections.last?.number ?? centre.number)"
@@ -48,7 +48,7 @@ extension ElectionsScreen {
         if state.right != nil, rect.columns >= 78 { keys = [Span(replay == nil ? "space" : "Esc", .key, .bold), Span(" back to now", .dim)] }
         let recording = recordingPath.map { [Span("● recording \(Format.fittedTail($0, 30))", .bad)] }
         // The labels of a slowed election have the nodes' time, which does not pass evenly.
-        let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(Self.text(of: step))"
+        let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(Self.text(of: step.microseconds))"
         let inside = canvas.panel(
             rect, isFocused: panel == .timeline, title: [Span(title, .title, .bold)],
             right: recording ?? [Span(scale, .dim)], keys: recording == nil ? keys : [])
@@ -115,32 +115,32 @@ extension ElectionsScreen {
     // MARK: The axis
 
     /// A time with as many digits as the window needs: `18:41`, `18:41:25`, `18:41:25.5`, `18:41:25.512`.
-    static func axisText(_ at: Int64, _ window: Int64, zone: ZoneRules) -> String {
-        let moment = Moment(microseconds: at), stamp = Format.stamp(moment, zone: zone)
-        if window >= 1_800_000_000 { return String(Format.clock(moment, zone: zone).prefix(5)) }
-        if window >= 20_000_000 { return String(stamp.prefix(8)) }
-        return window >= 2_000_000 ? String(stamp.prefix(10)) : stamp
+    static func axisText(_ moment: Moment, _ window: TimeSpan, zone: ZoneRules) -> String {
+        let stamp = Format.stamp(moment, zone: zone)
+        if window >= .minutes(30) { return String(Format.clock(moment, zone: zone).prefix(5)) }
+        if window >= .seconds(20) { return String(stamp.prefix(8)) }
+        return window >= .seconds(2) ? String(stamp.prefix(10)) : stamp
     }
 
-    static let distances: [Int64] =
-        [1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000, 2_000_000, 5_000_000, 10_000_000, 15_000_000, 30_000_000, 60_000_000]
-        + [120_000_000, 300_000_000, 600_000_000, 1_800_000_000, 3_600_000_000]
+    static let distances: [TimeSpan] =
+        [1, 2, 5, 10, 20, 50, 100, 200, 500].map(TimeSpan.milliseconds) + [1, 2, 5, 10, 15, 30].map(TimeSpan.seconds)
+        + [1, 2, 5, 10, 30, 60].map(TimeSpan.minutes)
 
     /// From the loss of the leader on, or the time of day.
     private func drawLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, besides taken: Range<Int>?) {
-        let centre = centre, window = axis.end - axis.start, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
-        func text(_ at: Int64) -> String {
+        let centre = centre, window = axis.length, origin = centre.flatMap { axis.column(of: $0.lostAt) == nil ? nil : $0.lostAt }
+        func text(_ at: Moment) -> String {
             guard origin != nil, let centre else { return Self.axisText(at, window, zone: world.timeZone) }
             return Format.relative(elapsed(at, in: centre))
         }
-        let width = text(origin.map { $0 + window } ?? axis.start).cellWidth,
-            distance = Self.distances.first { $0 / axis.microsecondsPerColumn >= Int64(width + 6) } ?? Self.distances.last!
-        var labels: [(column: Int, text: [Span])] = [], at = origin ?? (axis.start / distance + 1) * distance
+        let width = text(origin.map { $0.later(by: window) } ?? axis.start).cellWidth,
+            distance = Self.distances.first { $0.count(of: axis.perColumn) >= width + 6 } ?? Self.distances.last!
+        var labels: [(column: Int, text: [Span])] = [], at = origin ?? axis.start.next(multipleOf: distance)
         // After a slowed election the nodes' clocks run at another rate, and even ticks would get uneven times.
         let end = origin != nil && centre?.isSlowed == true ? centre?.electedAt : nil
         while at < axis.end, at <= end ?? at {
             if let column = axis.column(of: at) { labels.append((column, [Span(at == origin ? centre?.beginning ?? "" : text(at), .faint)])) }
-            at += distance
+            at = at.later(by: distance)
         }
         canvas.labels(axis, row, labels.filter { label in taken.map { !(label.column - 1..<label.column + label.text.cellWidth + 1).overlaps($0) } ?? true })
     }
@@ -159,7 +159,7 @@ extension ElectionsScreen {
     /// Votes where they were cast, faults where they began and ended.
     private func drawMarks(_ canvas: inout Canvas, _ axis: TimeAxis, _ plot: Rect) {
         let elections = elections
-        func place(_ node: MemberID, _ at: Int64) -> Position? {
+        func place(_ node: MemberID, _ at: Moment) -> Position? {
             guard let column = axis.column(of: at), let lane = elections.lanes.firstIndex(where: { $0.member == node }) else { return nil }
             return Position(column: column, row: plot.row + lane)
         }
@@ -182,7 +182,7 @@ extension ElectionsScreen {
         for column in axis.column..<axis.endColumn {
             let from = axis.time(of: column)
             if from > elections.clock { break }
-            if elections.hasHeartbeat(from: from, to: min(from + axis.microsecondsPerColumn, elections.clock)) { canvas.glyph("·", column, row, .ink(.dim)) }
+            if elections.hasHeartbeat(from: from, to: min(axis.time(of: column + 1), elections.clock)) { canvas.glyph("·", column, row, .ink(.dim)) }
         }
     }
 
@@ -206,32 +206,32 @@ extension ElectionsScreen {
         var label: String { self == .workload ? "workload" : "canary" }
     }
 
-    func writer(from: Int64, to: Int64) -> Writer {
-        guard !workload.samples(from: Moment(microseconds: from), to: Moment(microseconds: to)).isEmpty else {
+    func writer(from: Moment, to: Moment) -> Writer {
+        guard !workload.samples(from: from, to: to).isEmpty else {
             return .canary
         }
-        return elections.writes(from: from - ElectionHistory.waitMicroseconds, to: to).isEmpty ? .workload : .both
+        return elections.writes[from: from.earlier(by: WriteHistory.waitLimit), to: to].isEmpty ? .workload : .both
     }
 
     private func hasOwnWrites(_ axis: TimeAxis) -> Bool {
-        writer(from: axis.start, to: axis.end) != .canary || !elections.writes(from: axis.start, to: axis.end).isEmpty
+        writer(from: axis.start, to: axis.end) != .canary || !elections.writes[from: axis.start, to: axis.end].isEmpty
     }
 
-    func writer(of election: Election) -> Writer { writer(from: election.lostAt, to: election.end + 1_000) }
+    func writer(of election: Election) -> Writer { writer(from: election.lostAt, to: election.end.later(by: .milliseconds(1))) }
 
     /// A time in which no client got an answer.
-    private func gap(of election: Election) -> (from: Int64, to: Int64)? {
+    private func gap(of election: Election) -> (from: Moment, to: Moment)? {
         guard election.cause != .firstLeader else { return nil }
         guard election.electedAt != nil else { return (election.lostAt, elections.clock) }
         if election.isSlowed { return (election.lostAt, election.end) }
         guard let length = election.noWrites else { return nil }
-        let end = election.clients?.firstAcknowledged ?? election.committedAt ?? election.lostAt + length
-        return (end - length, end)
+        let end = election.clients?.firstAcknowledged ?? election.committedAt ?? election.lostAt.later(by: length)
+        return (end.earlier(by: length), end)
     }
 
     func drawClients(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int) {
-        let writes = elections.writes(from: axis.start - ElectionHistory.waitMicroseconds, to: axis.end)
-        let load = workload.samples(from: Moment(microseconds: axis.start), to: Moment(microseconds: axis.end))
+        let writes = elections.writes[from: axis.start.earlier(by: WriteHistory.waitLimit), to: axis.end]
+        let load = workload.samples(from: axis.start, to: axis.end)
         guard !writes.isEmpty || !load.isEmpty else {
             let way =
                 mode == .readOnly || isCanaryOn || state.layoutKind == .closeUp
@@ -240,21 +240,21 @@ extension ElectionsScreen {
             return
         }
         // From the first to the last write that is known.
-        let first = min(writes.isEmpty ? .max : elections.writes[writes.lowerBound].dueMicroseconds, load.first?.at.microseconds ?? .max)
+        let first = min(writes.first?.dueAt ?? .distantFuture, load.first?.at ?? .distantFuture)
         let isOn = isCanaryOn || workload.isOn,
-            last = isOn ? elections.clock : max(writes.isEmpty ? 0 : elections.writes[writes.upperBound - 1].dueMicroseconds, load.last.map { $0.at.microseconds + 1_000_000 } ?? 0)
+            last = isOn ? elections.clock : max(writes.last?.dueAt ?? .epoch, load.last?.at.later(by: .seconds(1)) ?? .epoch)
         if let columns = axis.columns(from: first, to: min(last, elections.clock)) { for column in columns { canvas.glyph("─", column, row, .ink(.ok)) } }
         var labels: [(text: String, column: Int)] = []
         for election in elections.listed {
             guard let gap = gap(of: election), let columns = axis.columns(from: gap.from, to: gap.to) else { continue }
             for column in columns { canvas.glyph("╌", column, row, .ink(.warn)) }
-            let text = " no writes for \(Format.exact(gap.to - gap.from)) "
+            let text = " no writes for \(Format.exact(gap.to.since(gap.from))) "
             let margin = (columns.count - text.cellWidth) / 2
             if margin >= 2, !election.isSlowed { labels.append((text, columns.lowerBound + margin)) }
             if election.electedAt != nil, let end = axis.column(of: gap.to) { canvas.glyph("●", end, row, .ink(.ok)) }
         }
-        for write in elections.writes[writes] where write.outcome == .failed {
-            if let column = axis.column(of: write.dueMicroseconds) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
+        for write in writes where write.outcome == .failed {
+            if let column = axis.column(of: write.dueAt) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
         // Last, since a mark over a digit would change the number.
         for label in labels { canvas.text(label.text, label.column, row, .ink(.warn)) }
@@ -269,7 +269,7 @@ extension ElectionsScreen {
             canvas.text(text, axis.column, rect.row, width: axis.columns, .ink(.faint))
             return
         }
-        let times: [(Election.Phase, Int64?, Int64?)] = [
+        let times: [(Election.Phase, Moment?, Moment?)] = [
             (.detect, election.lostAt, election.detectedAt), (.preVote, election.detectedAt, election.votingAt), (.vote, election.votingAt, election.electedAt),
             (.firstCommit, election.electedAt, election.committedAt),
         ]

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -15,7 +16,7 @@ extension ElectionsScreen {
     // MARK: Who is meant
 
     var downMembers: [MemberState] {
-        cluster.members.filter { if case .down = $0.health { true } else { false } }
+        cluster.members.filter { condition(of: $0) == .down }
     }
 
     var pausedMember: MemberState? { cluster.members.first(where: \.isPaused) }
@@ -23,7 +24,7 @@ extension ElectionsScreen {
 
     /// Who leadership would be handed to: the follower with the longest log.
     var heir: MemberState? {
-        cluster.members.filter { $0.role == .follower && $0.health == .up && $0.id != cluster.leader?.id }.max { ($0.lastIndex ?? $0.applied ?? 0) < ($1.lastIndex ?? $1.applied ?? 0) }
+        cluster.members.filter { $0.role == .follower && $0.isUp && [.follower, .noLeader].contains(condition(of: $0)) }.max { ($0.lastIndex ?? $0.applied ?? 0) < ($1.lastIndex ?? $1.applied ?? 0) }
     }
 
     mutating func perform(_ verb: Verb) {
@@ -143,9 +144,9 @@ extension ElectionsScreen {
             guard steps.indices.contains(step) else { return }
             // The timeline is held still while the person follows the steps.
             if state.selection == nil { state.selection = election.number }
-            let width = Int64(timelineWidth) * state.perColumn, right = state.right ?? elections.clock
-            let span = max(election.end - election.lostAt, 1)
-            if state.right == nil || steps[step].at > right || steps[step].at < right - width || span < width / 20 { show(election) }
+            let width = state.perColumn * Int64(timelineWidth), right = state.right ?? elections.clock
+            let span = election.end.since(election.lostAt)
+            if state.right == nil || steps[step].at > right || steps[step].at < right.earlier(by: width) || span < width / 20 { show(election) }
         }
     }
 
@@ -159,13 +160,13 @@ extension ElectionsScreen {
 
     /// An election that has just ended fills the timeline for the first time, and for the second one while nothing else
     /// happens to the nodes.
-    private static let passingMicroseconds: (least: Int64, most: Int64) = (10_000_000, 60_000_000)
+    private static let passingTime = (least: TimeSpan.seconds(10), most: TimeSpan.seconds(60))
 
     private func isPassing(_ election: Election) -> Bool {
-        let age = world.elections.clock - election.end
+        let age = world.elections.clock.since(election.end)
         guard world.elections.pending == nil, election.number == world.elections.elections.last?.number else { return false }
         let isQuiet = world.elections.marks.last.map { $0.at <= election.end } ?? true
-        return age < (isQuiet ? Self.passingMicroseconds.most : Self.passingMicroseconds.least)
+        return age < (isQuiet ? Self.passingTime.most : Self.passingTime.least)
     }
 
     /// Shows an election that has just ended over the whole width, and later the present again.
@@ -191,11 +192,11 @@ extension ElectionsScreen {
         let width = Int64(max(1, timelineWidth))
         let end = election.electedAt == nil ? elections.clock : election.end
         // The lanes of an outline are only as exact as the polls.
-        let span = max(end - election.lostAt, election.isOutline ? 1_000_000 : 5_000)
+        let span = max(end.since(election.lostAt), election.isOutline ? .seconds(1) : .milliseconds(5))
         if state.right == nil { state.liveZoomNow = state.zoom }
         state.zoom = ElectionsState.zooms.firstIndex { $0 * width * 5 >= span * 6 } ?? ElectionsState.zooms.count - 1
         // It begins near the left edge.
-        state.right = election.lostAt + (width - max(4, width / 16)) * state.perColumn
+        state.right = election.lostAt.later(by: state.perColumn * (width - max(4, width / 16)))
     }
 
     /// Back to what happens now.
@@ -210,8 +211,8 @@ extension ElectionsScreen {
     }
 
     private mutating func pan(_ direction: Int64) {
-        let step = max(1, Int64(timelineWidth) / 8) * state.perColumn
-        let right = (state.right ?? elections.clock) + direction * step
+        let step = state.perColumn * max(1, Int64(timelineWidth) / 8)
+        let right = (state.right ?? elections.clock).later(by: step * direction)
         if right >= elections.clock {
             if state.right != nil, state.step == nil, state.selection == nil { state.right = nil } else { state.right = right }
         } else {
@@ -228,12 +229,12 @@ extension ElectionsScreen {
             return
         }
         // About the cursor, else about the middle.
-        var focus = right - width * before / 2
+        var focus = right.earlier(by: before * width / 2)
         if let step = state.step, let election = shown {
             let steps = self.steps(of: election)
-            if steps.indices.contains(step), steps[step].at <= right, steps[step].at >= right - width * before { focus = steps[step].at }
+            if steps.indices.contains(step), steps[step].at <= right, steps[step].at >= right.earlier(by: before * width) { focus = steps[step].at }
         }
-        state.right = focus + (right - focus) * state.perColumn / before
+        state.right = focus.later(by: right.since(focus).scaled(by: state.perColumn, over: before))
     }
 
     private mutating func compare() {
@@ -278,9 +279,9 @@ extension ElectionsScreen {
                 pan(Int64(step.signum()))
             } else if let election = shown, plot.contains(position) {
                 // The step that happened nearest to where was clicked.
-                let at = timelineStart + Int64(position.column - plot.column) * state.perColumn + state.perColumn / 2
+                let at = timelineAxis.time(of: position.column).later(by: state.perColumn / 2)
                 let steps = self.steps(of: election)
-                guard let nearest = steps.indices.min(by: { abs(steps[$0].at - at) < abs(steps[$1].at - at) }), abs(steps[nearest].at - at) < 6 * state.perColumn else { return }
+                guard let nearest = steps.indices.min(by: { steps[$0].at.since(at).magnitude < steps[$1].at.since(at).magnitude }), steps[nearest].at.since(at).magnitude < state.perColumn * 6 else { return }
                 if state.right == nil { state.right = elections.clock }
                 state.selection = election.number
                 state.step = nearest

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -14,8 +15,11 @@ extension ElectionsScreen {
     /// The ticks of `Model.animationMilliseconds` that a replay spends on a step.
     private static func restTicks(on step: Election.Step) -> Int { step.lastAt == nil ? 18 : 36 }
 
+    /// The console's clock has whole milliseconds, so this is the end of the current one.
+    var present: Moment { elections.clock.later(by: .microseconds(999)) }
+
     /// The time that the picture shows. nil: the present.
-    var moment: Int64? {
+    var moment: Moment? {
         guard let step = state.step, let election = shown else { return nil }
         let steps = self.steps(of: election)
         guard steps.indices.contains(step) else { return nil }
@@ -24,20 +28,20 @@ extension ElectionsScreen {
         // A request for votes travels, and then the responses do.
         let rest = Self.restTicks(on: steps[step])
         guard ticks > rest, step + 1 < steps.count else {
-            return first + (last - first) * Int64(min(ticks, rest)) / Int64(rest)
+            return first.later(by: last.since(first) * Int64(min(ticks, rest)) / Int64(rest))
         }
-        let gap = max(0, steps[step + 1].at - 1 - last)
-        return last + gap * Int64(min(ticks - rest, ticksToCross(gap))) / Int64(ticksToCross(gap))
+        let gap = max(.zero, steps[step + 1].at.justBefore.since(last))
+        return last.later(by: gap * Int64(min(ticks - rest, ticksToCross(gap))) / Int64(ticksToCross(gap)))
     }
 
     /// A step of several nodes shows the last of them, unless the next step comes first.
-    private static func moment(of step: Int, in steps: [Election.Step]) -> Int64 {
-        let limit = step + 1 < steps.count ? steps[step + 1].at - 1 : .max
-        return max(steps[step].at, min(steps[step].lastAt ?? .min, limit))
+    private static func moment(of step: Int, in steps: [Election.Step]) -> Moment {
+        let limit = step + 1 < steps.count ? steps[step + 1].at.justBefore : .distantFuture
+        return max(steps[step].at, min(steps[step].lastAt ?? .distantPast, limit))
     }
 
     /// Steps are microseconds or seconds apart. A long gap gets the time to show the timers running.
-    private func ticksToCross(_ gap: Int64) -> Int { gap >= 100_000 ? 50 : 10 }
+    private func ticksToCross(_ gap: TimeSpan) -> Int { gap >= .milliseconds(100) ? 50 : 10 }
 
     var isAnimated: Bool { state.playedTicks != nil }
 
@@ -45,7 +49,7 @@ extension ElectionsScreen {
         guard let ticks = state.playedTicks else { return }
         let steps = shown.map { self.steps(of: $0) } ?? []
         guard let step = state.step, step + 1 < steps.count else { return state.playedTicks = nil }
-        let gap = max(0, steps[step + 1].at - 1 - Self.moment(of: step, in: steps))
+        let gap = max(.zero, steps[step + 1].at.justBefore.since(Self.moment(of: step, in: steps)))
         let isOver = ticks >= Self.restTicks(on: steps[step]) + ticksToCross(gap)
         if isOver { state.step = step + 1 }
         state.playedTicks = isOver ? 0 : ticks + 1
@@ -63,8 +67,7 @@ extension ElectionsScreen {
 
     mutating func settlePicture() {
         let moment = moment
-        // The console's clock has whole milliseconds.
-        state.picture = elections.picture(at: moment ?? elections.clock + 999)
+        state.picture = elections.picture(at: moment ?? present)
         if moment == nil { state.picture.complete(from: cluster, samples: samples) }
         let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && isNews($0.end) ? $0 : nil }
         let election = state.selection == nil ? elections.pending ?? recent : shown

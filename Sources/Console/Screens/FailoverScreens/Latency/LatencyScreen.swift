@@ -59,7 +59,7 @@ struct LatencyScreen: Screen {
         let judged = judgedSeconds
         let start = judged.lowerBound.start
         let end = judged.upperBound.next.start
-        if world.elections.time.wasSlowed(from: start.microseconds, to: end.microseconds) {
+        if world.elections.time.wasSlowed(from: start, to: end) {
             return Sentence(
                 .neutral, "These figures were taken in slow motion. They show its delay, and not the cluster's speed.",
                 "These figures were taken in slow motion.", "Figures of slow motion")

@@ -46,7 +46,7 @@ extension LatencyScreen {
         if let failure = call.failure { return failure }
         for event in events.reversed().prefix(while: { $0.at >= call.at }) {
             guard case .elected(let leader, _, _, _, let gap?, _) = event.kind else { continue }
-            let lostAt = event.election.map { Moment(microseconds: $0.lostAt) }
+            let lostAt = event.election?.lostAt
             if lostAt ?? event.at.earlier(by: .milliseconds(gap)) <= call.end {
                 return "no leader until \(leader) was elected"
             }

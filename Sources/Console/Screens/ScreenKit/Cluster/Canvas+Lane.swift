@@ -5,13 +5,13 @@ import QuarterdeckWidgets
 extension Canvas {
     /// A lane: one glyph for each stretch of time.
     /// A short candidacy is not hidden by what came of it, except by winning or dying.
-    package mutating func lane(_ lane: NodeLane, _ axis: TimeAxis, _ row: Int, until end: Int64) {
+    package mutating func lane(_ lane: NodeLane, _ axis: TimeAxis, _ row: Int, until end: Moment) {
         let changes = lane.changes(from: axis.start, to: min(end, axis.end))
         var next = 0
-        var state: RoleLanes.State?
+        var state: MemberCondition?
         for column in axis.column..<axis.endColumn where axis.time(of: column) <= end {
             let stop = axis.time(of: column + 1)
-            var entered: [RoleLanes.State] = []
+            var entered: [MemberCondition] = []
             while next < changes.count, changes[next].at < stop {
                 // A leader that was out of sight and still reports that role has not won an election.
                 let isBack = changes[next].state == .leader && [.cutOff, .paused, .hung, .unreachable].contains(state)
@@ -34,7 +34,7 @@ extension Canvas {
                 case .preCandidate: ("◌", .candidate)
                 case .candidate: ("╌", .candidate)
                 case .learner: ("─", .learner)
-                case .paused: ("‖", .warn)
+                case .paused, .stopping, .blocked: ("‖", .warn)
                 case .cutOff: ("≠", .warn)
                 case .hung: ("‖", .down)
                 case .down: entered.contains(.down) ? ("✕", .down) : ("╎", .faint)

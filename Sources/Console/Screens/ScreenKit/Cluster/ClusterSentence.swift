@@ -53,7 +53,7 @@ extension ClusterReader {
     package var headlineTroubles: [ClientTrouble] {
         let time = elections.time
         return clientTroubles.filter { trouble in
-            trouble.onset.map { !time.wasSlowed(from: $0.lowerBound.microseconds, to: $0.upperBound.microseconds) } ?? true
+            trouble.onset.map { !time.wasSlowed(from: $0.lowerBound, to: $0.upperBound) } ?? true
         }
     }
 

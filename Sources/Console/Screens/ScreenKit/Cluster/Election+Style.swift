@@ -33,7 +33,7 @@ extension EventText {
 extension ElectionHistory {
     /// Rare states. The legends name them only if a lane has them.
     package var rareStates: [(glyph: String, slot: Slot, text: String)] {
-        func has(_ state: RoleLanes.State) -> Bool {
+        func has(_ state: MemberCondition) -> Bool {
             lanes.contains { $0.roles.suffix(16).contains { $0.state == state } }
         }
         var found: [(glyph: String, slot: Slot, text: String)] = []

@@ -92,7 +92,7 @@ extension ClusterReader {
         func trip(_ a: MemberID, _ b: MemberID) -> String? { roundTrip(a, b).map { "rtt \(Format.milliseconds($0)) ms" } }
         switch fault.effect {
         case .down(let node, _):
-            guard let member = cluster.members.first(where: { $0.id == node }), case .down(let since, _) = member.health else { return nil }
+            guard let member = verdict[node], member.state == .down, let since = member.since else { return nil }
             return "down \(Format.age(milliseconds: now - since))"
         case .paused(let node), .cut(.around(let node)): return lag(node)
         case .cut(.oneWay(let from, let to)): return trip(from, to)

@@ -10,7 +10,9 @@ extension ClusterReader {
 
     /// A member's own figure over the last seconds. nil: it has reported none.
     package func latencySum(_ figure: LatencySource, of member: MemberID, seconds: Int64) -> LatencyHistogram? {
-        latency.sum(latency.keys(figure, nodes: [member]), Second(now).earlier(by: .seconds(seconds))..<Second(now).next)?.histogram
+        latency.sum(
+            latency.keys(figure, nodes: [member]), Second(now).earlier(by: .seconds(seconds))..<Second(now).next)?
+            .histogram
     }
 }
 

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// Where the cells of a matrix of links are: drawing and mouse use the same.
@@ -39,7 +40,7 @@ extension ClusterReader {
         for (row, member) in cluster.members.enumerated() {
             let y = places.row(row)
             guard y < inside.endRow else { break }
-            let state = condition(of: member)
+            let state = standing(of: member)
             let role = RoleLanes.text(state)
             canvas.text(role.glyph, inside.column, y, .ink(role.slot))
             canvas.text(member.name, inside.column + 2, y, width: places.labelWidth - 3, .ink(state == .down ? .dim : .text, state == .leader ? .bold : []))

@@ -28,7 +28,7 @@ extension ConsoleUser {
         case .copyEndpoint: send(.copy(member.endpoint))
         case .kill: strike("kill", .kill(member.id), member)
         case .restart:
-            let down = cluster.members.first { if case .down = $0.health { true } else { false } }
+            let down = cluster.members.first { condition(of: $0) == .down }
             if let down, member.isUp { overlay = RestartChoice(down: down, selected: member) } else { restart(member) }
         case .pause: if member.isPaused { release("resume", .pause(member.id), member) } else { strike("pause", .pause(member.id), member) }
         case .isolate: if member.isIsolated { release("rejoin", .isolate(member.id), member) } else { strike("isolate", .isolate(member.id), member) }
@@ -68,7 +68,7 @@ extension ConsoleUser {
     package mutating func heal(_ fault: Fault) { send(.fault(FaultText.healed(fault, name(of:))) { .healFault($0, fault) }) }
 
     var needsHealing: Bool {
-        !faults.isEmpty || cluster.members.contains { $0.health != .up && $0.health != .starting }
+        !faults.isEmpty || verdict.members.contains { $0.basis.source == .owner && $0.isMissing }
     }
 
     /// Ends every fault, and returns the nodes' time to normal speed. Lessons and guides heal in slow motion to show
@@ -135,9 +135,4 @@ struct SwitchWorkload: Request {
         model.world.workload.isOn = settings != nil
         model.say(settings != nil ? "workload runs" : "workload stopped")
     }
-}
-
-extension MemberState {
-    package var isPaused: Bool { if case .paused = health { true } else { false } }
-    package var isIsolated: Bool { if case .isolated = health { true } else { false } }
 }

@@ -29,7 +29,7 @@ extension ClusterReader {
     }
 
     package func obstacle(ifDown member: MemberState) -> Obstacle? {
-        if case .down = member.health { "\(member.name) is down: R restarts it" } else { nil }
+        if standing(of: member) == .down { "\(member.name) is down: R restarts it" } else { nil }
     }
 }
 
@@ -44,7 +44,7 @@ extension ConsoleUser {
 
     package func obstacle(toMakingLeader member: MemberState?) -> Obstacle? {
         guard let member, obstacle(toChoosing: member) == nil else { return obstacle(toChoosing: member) }
-        if case .down = member.health { return "\(member.name) is down" }
+        if standing(of: member) == .down { return "\(member.name) is down" }
         if member.role == .leader { return "\(member.name) leads already" }
         if member.role == .learner { return "\(member.name) is a learner and cannot lead" }
         guard let leader = world.leader else {

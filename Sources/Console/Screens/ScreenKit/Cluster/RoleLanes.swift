@@ -3,15 +3,8 @@ import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 package enum RoleLanes {
-    package typealias State = MemberVerdict.State
-
-    /// The same for a member whose process says more than its role.
-    package static func text(_ state: State, _ life: MemberLife?) -> (glyph: String, label: String, slot: Slot) {
-        life?.label.map { ("‖", $0, .warn) } ?? text(state)
-    }
-
     /// How a member is shown. A state that is certain has a glyph of its own.
-    package static func text(_ state: State) -> (glyph: String, label: String, slot: Slot) {
+    package static func text(_ state: MemberCondition) -> (glyph: String, label: String, slot: Slot) {
         switch state {
         case .leader: ("♛", "LEADER", .leader)
         case .follower: ("●", "follower", .follower)
@@ -19,6 +12,8 @@ package enum RoleLanes {
         case .candidate: ("╌", "candidate", .candidate)
         case .learner: ("○", "learner", .learner)
         case .paused: ("‖", "paused", .warn)
+        case .stopping: ("‖", "stopping", .warn)
+        case .blocked: ("‖", "blocked", .warn)
         case .cutOff: ("≠", "isolated", .warn)
         case .hung: ("‖", "hung", .down)
         case .down: ("✕", "down", .down)
@@ -34,18 +29,19 @@ package enum RoleLanes {
 extension ClusterReader {
     package var verdict: ClusterVerdict { world.verdict }
 
-    package func condition(of member: MemberState) -> RoleLanes.State { verdict[member.id]?.state ?? .starting }
+    package func condition(of member: MemberState) -> MemberCondition { verdict[member.id]?.state ?? .starting }
+    package func standing(of member: MemberState) -> MemberCondition { verdict[member.id]?.standing ?? .starting }
 
     /// The reasons why a member is away, and who reports them.
     package func awayFacts(_ member: MemberState) -> [(String, [Span])] {
         guard let found = verdict[member.id] else { return [] }
-        let (_, label, slot) = RoleLanes.text(found.state, found.life)
+        let (_, label, slot) = RoleLanes.text(found.state)
         var rows: [(String, [Span])] = []
         if let since = found.since, !found.works || !found.isReached {
             let isOurs = cluster.kind == .playground && (found.state == .paused || found.state == .cutOff)
             let age = Format.age(milliseconds: now - since)
             rows.append(
-                (found.state == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
+                (found.standing == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
         }
         if let report = found.report { rows.append(("others", [Span(report, found.works ? .text : slot)])) }
         return rows

@@ -11,9 +11,9 @@ private struct StepRow {
 
 extension ClusterReader {
     /// The time since the loss of the leader. It is that of the nodes' clocks, as their timers are.
-    package func elapsed(_ at: Int64, in election: Election) -> Int64 {
-        guard election.isSlowed, at > election.lostAt else { return at - election.lostAt }
-        return world.elections.time.nodeMicroseconds(from: election.lostAt, to: at)
+    package func elapsed(_ at: Moment, in election: Election) -> TimeSpan {
+        guard election.isSlowed, at > election.lostAt else { return at.since(election.lostAt) }
+        return world.elections.time.nodeTime(from: election.lostAt, to: at)
     }
 
     /// The steps of an election, for Elections and the Overview.

@@ -1,38 +1,55 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// Time on the columns of the screen. All that a panel shows over time uses the same axis, so that a cause and its effect are in one column.
 ///
-/// Times are microseconds since 1970. The axis moves by whole columns, so that lanes and curves do not flicker.
+/// The axis moves by whole columns, so that lanes and curves do not flicker.
 package struct TimeAxis: Hashable, Sendable {
     package let column: Int
     package let columns: Int
-    package let microsecondsPerColumn: Int64
+    package let perColumn: TimeSpan
     /// The time at the left edge of the first column.
-    package let start: Int64
+    package let start: Moment
 
-    package init(column: Int, columns: Int, start: Int64, microsecondsPerColumn: Int64) {
-        (self.column, self.columns, self.microsecondsPerColumn, self.start) = (column, max(0, columns), max(1, microsecondsPerColumn), start)
+    package init(column: Int, columns: Int, start: Moment, perColumn: TimeSpan) {
+        self.column = column
+        self.columns = max(0, columns)
+        self.perColumn = max(.microseconds(1), perColumn)
+        self.start = start
+    }
+
+    /// Its last column has `now`.
+    package init(column: Int, columns: Int, perColumn: TimeSpan, until now: Moment) {
+        let start = now.next(multipleOf: perColumn).earlier(by: perColumn * Int64(columns))
+        self.init(column: column, columns: columns, start: start, perColumn: perColumn)
     }
 
     package init(column: Int, columns: Int, lastSeconds seconds: Int, until now: Moment) {
-        let perColumn = Int64(seconds) * 1_000_000 / Int64(max(1, columns))
-        self.init(column: column, columns: columns, start: (now.microseconds / perColumn + 1 - Int64(columns)) * perColumn, microsecondsPerColumn: perColumn)
+        let perColumn = TimeSpan.microseconds(Int64(seconds) * 1_000_000 / Int64(max(1, columns)))
+        self.init(column: column, columns: columns, perColumn: perColumn, until: now)
     }
 
-    package var end: Int64 { start + Int64(columns) * microsecondsPerColumn }
+    package var length: TimeSpan { perColumn * Int64(columns) }
+    package var end: Moment { start.later(by: length) }
     package var endColumn: Int { column + columns }
-    package func time(of column: Int) -> Int64 { start + Int64(column - self.column) * microsecondsPerColumn }
+    package func time(of column: Int) -> Moment { start.later(by: perColumn * Int64(column - self.column)) }
 
     /// nil: before or after the axis.
-    package func column(of time: Int64) -> Int? { time >= start && time < end ? column + Int((time - start) / microsecondsPerColumn) : nil }
+    package func column(of time: Moment) -> Int? { time >= start && time < end ? column + time.since(start).count(of: perColumn) : nil }
 
     /// The columns between two times, as far as they are on the axis. At least one, if any of it is.
-    package func columns(from first: Int64, to last: Int64) -> Range<Int>? {
+    package func columns(from first: Moment, to last: Moment) -> Range<Int>? {
         guard last >= start, first < end, last >= first else { return nil }
         let from = column(of: max(first, start)) ?? column, to = last >= end ? endColumn : column(of: last) ?? column
         return from..<max(from + 1, to)
+    }
+}
+
+extension Moment {
+    package func next(multipleOf step: TimeSpan) -> Moment {
+        Moment(microseconds: (microseconds / step.microseconds + 1) * step.microseconds)
     }
 }
 
@@ -43,12 +60,12 @@ extension Canvas {
     ///   - slot: the colour of a value.
     ///   - peak: the text beside the highest value, if that is above the scale.
     package mutating func curve(
-        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Int64, slot: (Int) -> Slot = { _ in .series1 },
-        peak: (Int) -> String = { _ in "" }, value: (Int64, Int64) -> Int?
+        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Moment, slot: (Int) -> Slot = { _ in .series1 },
+        peak: (Int) -> String = { _ in "" }, value: (Moment, Moment) -> Int?
     ) {
         var cuts: [(column: Int, value: Int)] = []
         for x in axis.column..<axis.endColumn {
-            let time: Int64 = axis.time(of: x)
+            let time: Moment = axis.time(of: x)
             guard time < now, let value = value(time, axis.time(of: x + 1)) else { continue }
             if value > maximum { cuts.append((x, value)) }
             let place = Rect(column: x, row: rect.row, columns: 1, rows: rect.rows)
@@ -76,12 +93,12 @@ extension Canvas {
     /// Who led, as one line: a name where its time begins.
     /// - Parameter term: the term in which a member led at a time.
     package mutating func leaders(
-        _ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Int64,
-        term: (MemberID, Int64) -> Term? = { _, _ in nil }
+        _ lanes: [NodeLane], _ axis: TimeAxis, _ row: Int, until end: Moment,
+        term: (MemberID, Moment) -> Term? = { _, _ in nil }
     ) {
         var leader: MemberID?, x = axis.column
         while x < axis.endColumn, axis.time(of: x) <= end {
-            let time = min(axis.time(of: x + 1) - 1, end), lane = lanes.first { $0.state(at: time) == .leader }
+            let time = min(axis.time(of: x + 1).justBefore, end), lane = lanes.first { $0.state(at: time) == .leader }
             guard let lane else {
                 // Times with an unknown leader stay blank.
                 let states = Set(lanes.compactMap { $0.state(at: time) })

@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckValues
 import QuarterdeckWidgets
 

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// One field of a form: its input, and how the form reads it.
@@ -246,7 +247,7 @@ package struct Figure: Sendable {
     package static func time(_ text: String) -> Double? {
         let words = text.split(separator: " ")
         let isOne = zip(words, words.dropFirst()).allSatisfy { $0.last?.isNumber != true || $1.first?.isNumber != true }
-        return isOne ? FaultText.milliseconds(of: text).map(Double.init) : nil
+        return isOne ? FaultText.duration(of: text).map { Double($0.milliseconds) } : nil
     }
 
     /// Digits and a point. (`Double` also reads `1e3`, `0x10` and `nan`.)

@@ -61,7 +61,7 @@ extension Canvas {
     }
 
     private mutating func texts(of node: Node, _ box: Rect, isSelected: Bool) {
-        let (sign, state, slot) = RoleLanes.text(node.state, node.life)
+        let (sign, state, slot) = RoleLanes.text(node.named ?? node.state)
         let role: String = node.isInMinority ? "minority" : state
         let inside: Rect = box.inset(columns: 2, rows: 1)
         let (status, lag) = Self.status(of: node, width: inside.rows > 1 ? inside.columns : box.columns - 6)

@@ -168,9 +168,9 @@ extension ClusterDiagram.Program {
 
 extension ClusterDiagram.Node {
     fileprivate init(_ member: MemberState, in world: World) {
-        self.init(id: member.id, name: member.name, endpoint: member.endpoint, state: world.condition(of: member))
+        self.init(id: member.id, name: member.name, endpoint: member.endpoint, state: world.standing(of: member))
         let found: MemberVerdict? = world.verdict[member.id]
-        life = found?.life
+        named = found?.state
         if isRunning, found?.isReached == true {
             term = state == .leader || member.term != world.leader?.term ? member.term : nil
             lag = world.lag(of: member).flatMap { $0 > 0 ? $0 : nil }

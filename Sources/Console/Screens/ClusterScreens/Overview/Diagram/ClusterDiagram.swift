@@ -9,8 +9,9 @@ struct ClusterDiagram: Hashable {
         var id: MemberID
         var name: String
         var endpoint: String
-        var state: MemberVerdict.State
-        var life: MemberLife?
+        var state: MemberCondition
+        /// The state that its box names. nil: `state`, which is its part in the consensus.
+        var named: MemberCondition?
         /// nil: it is not known, or a follower's is the same as the leader's.
         var term: Term?
         /// nil: it is not known, or the node keeps up.

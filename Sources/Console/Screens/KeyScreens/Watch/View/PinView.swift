@@ -40,8 +40,8 @@ private struct PinChart {
     let until: Moment
     let showsSecrets: Bool
 
-    private func samples(from start: Int64, to end: Int64) -> ArraySlice<PinnedField.Sample> {
-        start > until.microseconds ? [] : pin.samples(from: Moment(microseconds: start), to: Moment(microseconds: end))
+    private func samples(from start: Moment, to end: Moment) -> ArraySlice<PinnedField.Sample> {
+        start > until ? [] : pin.samples(from: start, to: end)
     }
 
     private func text(_ sample: PinnedField.Sample) -> String? {
@@ -75,12 +75,12 @@ private struct PinChart {
         guard let range else { return drawBands(&canvas, rect.row) }
         // Halves cannot overflow.
         let (low, span) = (range.lowerBound / 2, range.upperBound / 2 - range.lowerBound / 2)
-        func level(_ start: Int64, _ end: Int64) -> Int? {
+        func level(_ start: Moment, _ end: Moment) -> Int? {
             samples(from: start, to: end).compactMap(\.numbers?.upperBound).max().map { value in
                 span > 0 ? 1 + Int(min(1, max(0, (value / 2 - low) / span)) * 999) : 1
             }
         }
-        if rect.rows > 1 { return canvas.curve(axis, rect, maximum: 1_000, until: until.microseconds, value: level) }
+        if rect.rows > 1 { return canvas.curve(axis, rect, maximum: 1_000, until: until, value: level) }
         let levels = (axis.column..<axis.endColumn).map { level(axis.time(of: $0), axis.time(of: $0 + 1)) }
         canvas.sparkline(levels, axis.column, rect.row, width: axis.columns, maximum: 1_000) { _ in .slot(.series1) }
     }

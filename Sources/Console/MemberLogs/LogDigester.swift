@@ -1,0 +1,171 @@
+import Base
+import QuarterdeckModel
+
+/// Reads the lines of one file or command into a digest for each member that wrote them. It parses only the lines
+/// that matter, since a night may have millions of others.
+package struct LogDigester {
+    /// The lines of one member with one label.
+    package struct Part {
+        package var label: String
+        package var digest: LogDigest
+        /// The member's own name, if a line has it.
+        package var loggedName: String?
+        var lastRecord: LogEnvelope?
+        /// Its name from a line that also has the member's ID.
+        fileprivate var certainName: String?
+        /// The events of lines without the member's ID. They count for the writer of the line before them.
+        fileprivate var inferredEvents: Set<LogEntry> = []
+
+        package init(label: String, digest: LogDigest = LogDigest(LogCoverage(name: ""))) {
+            self.label = label
+            self.digest = digest
+        }
+    }
+
+    /// The writer of events until a line names it.
+    package static let unnamed = MemberID(.max)
+    private static let partLimit = 32
+    /// etcd's longest usual record takes 30 lines of 80 columns.
+    private static let pieceLimit = 64
+    /// About 3,000 elections.
+    static let eventLimit = 40_000
+    private static let nameKeywords = ["{Name:", "starting an etcd server", "name = "]
+
+    private var parts: [Part] = []
+    private var current = 0
+    /// The labels under which the lines of several members alternate.
+    private var mixedLabels: Set<String> = []
+    private var reader = SourceLineReader(name: "", unnamedWriter: unnamed)
+    /// The last line that is not a record, which may be the error of the program that prints the log.
+    package private(set) var lastOtherLine: String?
+    /// The first pieces of a record that a terminal or a mail program has wrapped.
+    private var wrapped: [String] = []
+
+    package init() {}
+
+    package mutating func add(_ text: String) {
+        guard let last = text.utf8.last(where: { $0 > 32 }) else { return }
+        let isClosed: Bool = last == UInt8(ascii: "}")
+        if isClosed, wrapped.isEmpty { return take(text) }
+        let beginsRecord: Bool = Array(text.utf8)[...].has(#"{"level":""#)
+        if beginsRecord || wrapped.count == Self.pieceLimit { takeUnfinished() }
+        guard !wrapped.isEmpty || beginsRecord && !isClosed else { return take(text) }
+        wrapped.append(text.trimmed(of: "\r"))
+        guard isClosed else { return }
+        let whole: String = wrapped.joined()
+        guard FlatJSON.fields(LogEnvelope(whole).text) != nil else { return }
+        wrapped = []
+        take(whole)
+    }
+
+    /// The record was cut off, and the lines after it are lines of their own.
+    private mutating func takeUnfinished() {
+        for text in exchange(&wrapped, with: []) { take(text) }
+    }
+
+    private mutating func take(_ text: String) {
+        let envelope = LogEnvelope(text)
+        choosePart(for: envelope)
+        let bytes = Array(envelope.text.utf8)[...]
+        let coverage = parts[current].digest.coverage
+        let isInfo = !coverage.hasInfoLines && ["info", "I | ", "INFO"].contains(where: bytes.prefix(60).has)
+        let isNeeded =
+            coverage.span == nil || isInfo || coverage.member == nil && bytes.has("member")
+            || ConsensusLog.keywords.contains(where: bytes.has) || Self.nameKeywords.contains(where: bytes.has)
+        let isUnderstood = isNeeded && parse(envelope) || envelope.isRecord
+        parts[current].digest.coverage.lineCount += 1
+        if isUnderstood { parts[current].digest.coverage.understoodCount += 1 } else { lastOtherLine = text }
+        if envelope.isRecord || envelope.at != nil { parts[current].lastRecord = isNeeded ? nil : envelope }
+    }
+
+    /// A line without a record and a label, as of a stack trace, belongs to the one before it.
+    private mutating func choosePart(for envelope: LogEnvelope) {
+        guard parts.isEmpty || envelope.isRecord || !envelope.label.isEmpty else { return }
+        if let known = parts.lastIndex(where: { $0.label == envelope.label }) {
+            current = known
+        } else if parts.count == 1, parts[0].label.isEmpty, parts[0].digest.coverage.understoodCount == 0 {
+            // The lines so far were a heading.
+            parts[0].label = envelope.label
+        } else if parts.count < Self.partLimit {
+            parts.append(Part(label: envelope.label))
+            current = parts.count - 1
+        }
+    }
+
+    /// - Returns: whether the line has an event.
+    @discardableResult
+    private mutating func parse(_ envelope: LogEnvelope, hasEnded: Bool = false) -> Bool {
+        guard let line = reader.line(in: envelope, names: [:], now: nil) else { return false }
+        if let writer = reader.writers[envelope.label], !hasEnded || parts[current].digest.coverage.member == nil {
+            choosePart(of: writer)
+        }
+        parts[current].take(line, envelope, isDated: reader.newest != nil)
+        return !line.consensus.isEmpty
+    }
+
+    /// Files that were joined or sorted have several members under one label.
+    private mutating func choosePart(of writer: MemberID) {
+        let label: String = parts[current].label
+        if let known = parts[current].digest.coverage.member, known != writer {
+            if let earlier = parts.firstIndex(where: { $0.label == label && $0.digest.coverage.member == writer }) {
+                current = earlier
+                mixedLabels.insert(label)
+            } else if parts.count < Self.partLimit {
+                current = parts.count
+                parts.append(Part(label: label))
+            }
+        }
+        parts[current].digest.coverage.member = writer
+    }
+
+    package mutating func finish() -> [Part] {
+        takeUnfinished()
+        for place in parts.indices {
+            current = place
+            if let last = parts[place].lastRecord.take() { parse(last, hasEnded: true) }
+            let label: String = parts[place].label
+            if parts.count(where: { $0.label == label }) > 1 { parts[place].loggedName = parts[place].certainName }
+            if mixedLabels.contains(label) { parts[place].dropInferredEvents() }
+        }
+        return parts
+    }
+}
+
+extension LogDigester.Part {
+    fileprivate mutating func dropInferredEvents() {
+        digest.entries = digest.entries.filter { !inferredEvents.contains($0) }
+        digest.coverage.problems.append(
+            "its lines are mixed with those of other members, so only those with its ID count: give one file for each")
+    }
+
+    fileprivate mutating func take(_ line: LogLine, _ envelope: LogEnvelope, isDated: Bool) {
+        if isDated, envelope.isRecord || envelope.at != nil { digest.coverage.include(line.at) }
+        if line.level <= .info, envelope.isRecord || !line.consensus.isEmpty { digest.coverage.hasInfoLines = true }
+        if line.consensus.contains(where: { $0.origin.lacksZone && $0.remark == nil }) {
+            digest.coverage.lacksZone = true
+        }
+        let id: String? = digest.coverage.member.map { String($0.rawValue, radix: 16) }
+        let hasID: Bool = id.map(Array(envelope.text.utf8)[...].has) ?? false
+        if !hasID { inferredEvents.formUnion(line.consensus) }
+        digest.entries += line.consensus
+        if digest.entries.count > LogDigester.eventLimit {
+            digest.entries.removeFirst(LogDigester.eventLimit / 4)
+            inferredEvents.formIntersection(digest.entries)
+            digest.coverage.problems = [
+                "only its last \(Format.count(LogDigester.eventLimit * 3 / 4)) lines about elections count"
+            ]
+        }
+        let voters = ConsensusLog.voters(in: envelope.text)
+        // A starting member lists them one by one.
+        if voters.count >= digest.voters.count { digest.voters = voters }
+        let text = envelope.text
+        let label =
+            text.contains("published") ? "{Name:" : text.contains("starting an etcd") ? "\"name\":" : ": name = "
+        guard let start = text.firstRange(of: label)?.upperBound else { return }
+        let name = text[start...].drop { $0 == " " || $0 == "\"" }.prefix { $0 != " " && $0 != "\"" }
+        // All members of some clusters have etcd's default name.
+        guard !name.isEmpty, name != "default" else { return }
+        loggedName = Format.fittedMiddle(Format.oneLine(String(name)), 60)
+        if hasID { certainName = loggedName }
+    }
+}
