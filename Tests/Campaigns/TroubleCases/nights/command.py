@@ -115,9 +115,10 @@ def kept_folders(place: Path) -> Iterable[Path]:
 def score_night(build: Build, recording: Path, night: truth.Truth, strip: bool) -> reports.Document:
     """Returns the output of `report`. If `report` fails, the night counts as one without incidents."""
     answers = reports.Reports([], [], {})
+    logs = sorted(recording.parent.glob("m?.log*")) if night.has_logs else []
     try:
         with reports.without_summaries(recording) if strip else nullcontext(recording) as directory:
-            answers = reports.ask(build.program, directory, night)
+            answers = reports.ask(build.program, directory, night, logs)
     except (SetupError, OSError) as error:
         build.score.errors.append(f"error: night {night.seed}, {build.file('recording')}: {error}")
     Scorer(build.score, night, answers).run()

@@ -1,6 +1,7 @@
 """Asks `quarterdeck report` about a recording. Earlier builds print fewer keys, and their text fills the rest."""
 
 import json
+import os
 import re
 import subprocess
 import tempfile
@@ -8,7 +9,7 @@ import time
 import zlib
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -61,10 +62,12 @@ class Reports:
     gaps: list[Span]
     # The output of `report`, as it was printed.
     documents: Document
+    # Each election that both kinds of report list: its row from the recording, and its row from the logs.
+    elections: list[tuple[Document, Document]] = field(default_factory=list)
 
 
-def ask(program: str, recording: Path, truth: Truth) -> Reports:
-    """Asks about each listed incident, and about the middle of each fault of the recorder."""
+def ask(program: str, recording: Path, truth: Truth, logs: list[Path]) -> Reports:
+    """Asks about each listed incident, about the middle of each fault of the recorder, and about the members' logs."""
     rows = call(program, recording, "--list")
     pages = [page_at(program, recording, milliseconds(row["at"])) for row in rows]
     gaps = [gap for episode in truth.episodes for gap in episode.gaps]
@@ -73,12 +76,25 @@ def ask(program: str, recording: Path, truth: Truth) -> Reports:
         incidents=[read_incident(row, page) for row, page in zip(rows, pages)],
         gaps=[gap for page in pages + gap_pages for gap in read_gaps(page, truth.start)],
         documents={"list": rows, "incidents": pages, "atGaps": gap_pages},
+        elections=pair_elections(program, pages, logs),
     )
 
 
+def pair_elections(program: str, pages: list[Document], logs: list[Path]) -> list[tuple[Document, Document]]:
+    recorded = {row["term"]: row for page in pages for row in page.get("elections", []) if "term" in row}
+    if not recorded or not logs:
+        return []
+    logged = run_report(program, logs[0].parent, [f"--logs={log}" for log in logs])["elections"]
+    return [(recorded[row["term"]], row) for row in logged if row.get("term") in recorded]
+
+
 def call(program: str, recording: Path, *options: str) -> Any:
-    command = [program, "report", str(recording), *options, "--json"]
-    environment = {"TZ": "UTC", "HOME": str(recording.parent), "LANG": "C.UTF-8"}
+    return run_report(program, recording.parent, [str(recording), *options])
+
+
+def run_report(program: str, home: Path, options: list[str]) -> Any:
+    command = [program, "report", *options, "--json"]
+    environment = {"TZ": "UTC", "HOME": str(home), "LANG": "C.UTF-8", "PATH": os.defpath}
     try:
         result = subprocess.run(command, env=environment, capture_output=True, timeout=REPORT_LIMIT_SECONDS)
         if result.returncode:

@@ -4,7 +4,7 @@ import re
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
-from .reports import Claim, Incident, Reports
+from .reports import Claim, Incident, Reports, milliseconds
 from .truth import Fault, Harm, Outcome, Span, Truth
 
 # An incident belongs to an episode if it is at most this far from it.
@@ -94,6 +94,7 @@ class Scorer:
                 self.check_load(episode, incidents)
         self.check_harm_outside()
         self.check_other_incidents()
+        self.check_elections()
 
     def miss(self, kind: str, measure: str, span: Span, done: str, detail: str) -> None:
         self.score.counts[kind][measure] += 1
@@ -179,6 +180,17 @@ class Scorer:
             if not is_reported and not (last and harm.overlaps(last, MATCH_MS)):
                 self.miss(OUTSIDE, "unreported", harm, "no fault", describe_harm([harm]))
             last = harm
+
+    def check_elections(self) -> None:
+        """The two reports have different evidence, so one of them may not know the cause."""
+        for recorded, logged in self.reports.elections:
+            self.score.counts[OUTSIDE]["elections"] += 1
+            names = {recorded["causeName"], logged["causeName"]}
+            if len(names) > 1:
+                at = milliseconds(recorded["at"])
+                measure = "cause in one report" if "unknown" in names else "two causes"
+                detail = f'recording: "{recorded["cause"]}", logs: "{logged["cause"]}"'
+                self.miss(OUTSIDE, measure, Span(at, at), f"term {recorded['term']}", detail)
 
     def check_other_incidents(self) -> None:
         """An incident needs a fault or real harm."""

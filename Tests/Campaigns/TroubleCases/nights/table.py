@@ -71,6 +71,8 @@ def print_targets(scores: dict[str, Score]) -> bool:
         ("the true cause is stated, or is the first of at most three candidates", "named", f"at least {min_named}"),
         ("incidents on quiet nights", "on quiet night", "0"),
         ("incidents on other nights that match no episode and no harm", "spurious", "0"),
+        (f"elections with other causes in recording and logs, of {first.total('elections')}", "two causes", "0"),
+        ("elections whose cause only one of them has", "cause in one report", ""),
         (f"gaps that are not named, of {first.total('gaps')}", "gap unnamed", ""),
         (f"unknown kinds without their fact on the first screen, of {first.total('facts')}", "no fact", ""),
         (f"loads without their prefix, of {first.total('loads')}", "no prefix", ""),
@@ -80,5 +82,5 @@ def print_targets(scores: dict[str, Score]) -> bool:
     for title, measure, target in lines:
         rows.append([title, *(str(score.total(measure)) for score in scores.values()), target])
     print_rows(rows)
-    must_be_zero = [first.total(measure) for measure in ("unreported", "on quiet night", "spurious")]
+    must_be_zero = [first.total(measure) for measure in ("unreported", "on quiet night", "spurious", "two causes")]
     return first.total("wrong") <= max_wrong and first.total("named") >= min_named and not any(must_be_zero)
