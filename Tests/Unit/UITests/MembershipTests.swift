@@ -116,7 +116,7 @@ extension Sample {
         #expect(session.screen.contains("3/3") && session.screen.contains("│ answers "))
     }
 
-    @Test func aMajorityThatIsPausedIsNotCalledDown() {
+    @Test func aLostMajorityIsToldAsPausedAndNotAsDown() {
         var cluster = Scene.play(.majorityLost, Self.wide).model.cluster
         cluster.kind = .playground
         var knowledge = ClusterKnowledge()
@@ -128,9 +128,13 @@ extension Sample {
             before.members[index].hearsLeader = true
         }
         knowledge.apply(.published(.cluster(before)), at: start.earlier(by: .seconds(1)))
+        // A pause takes effect a moment after its request.
+        let pause = ActiveFault(id: 1, fault: .pause(cluster.members[1].id), since: start.earlier(by: .milliseconds(5)))
+        knowledge.apply(.faults([pause]), at: start)
         for index in 0..<2 { cluster.members[index].presence = .paused(since: start) }
         knowledge.apply(.published(.cluster(cluster)), at: start.later(by: .seconds(3)))
         #expect(knowledge.elections.pending?.causeText == "majority lost: n1 n2 missing")
+        #expect(knowledge.elections.pending?.steps.first?.text == "You paused n2")
     }
 
     @Test func theLastMemberLeadsNobody() throws {

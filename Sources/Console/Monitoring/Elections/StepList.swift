@@ -79,7 +79,7 @@ struct StepList {
         let cause = story.evidence.marks.last { mark in
             guard mark.isOn, (mark.at...mark.at.later(by: .seconds(1))).contains(record.lostAt) else { return false }
             return record.cause == .fault(words(mark), by: mark.by)
-                || mark.fault.downNode.map(record.cause.stoppedNodes.contains) == true
+                || record.cause.stoppedNodes.contains { mark.fault.downNode == $0 || mark.fault == .pause($0) }
         }
         for mark in story.evidence.marks where mark == cause || story.span.contains(mark.at) {
             let words = words(mark)
