@@ -54,7 +54,9 @@ struct IncidentReport {
         self.facts = facts
         let evidence = Evidence(events, findings: all)
         diagnosis = incident.map { Diagnosis(of: $0, evidence, oddities: facts.oddities(beside: all), problem: problem) }
-        elections = findings.of(.election).compactMap(evidence.election).map {
+        // An election at the end of a gap has two findings.
+        let numbers = Set(findings.of(.election).compactMap { evidence.election($0)?.number })
+        elections = evidence.history.elections.filter { numbers.contains($0.number) }.map {
             ReportDocument.ElectionRow($0, evidence.history, zone: zone)
         }
         coverage = Coverage(events, during: span, header: history.header)

@@ -34,6 +34,14 @@ import Testing
         #expect(night.document(at: 720).elections.map(\.causeName) == ["unknown"])
     }
 
+    @Test func anElectionThatIsNoticedAfterAGapIsListed() {
+        let night = Night.with { night in
+            night.nextFile(after: 25)
+            night.elect()
+        }
+        #expect(night.document(at: 745).elections.map(\.term) == [3])
+    }
+
     @Test func measurementsExplainAnElectionWhoseRecordHasNoNamedCause() {
         let night = night(.timer(2), fsync: 1_900)
         #expect(night.document(at: 720).elections.map(\.causeName) == ["unknown"])
