@@ -5,6 +5,7 @@ import pickle
 import shutil
 import subprocess
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -46,6 +47,17 @@ class Night:
         stage.recorders.start()
         truth.start = now()
         self.judge = Judge(stage.plan.size, bool(stage.plan.login), stage.watchdog_group)
+        threading.Thread(target=self.record_throttles, daemon=True).start()
+
+    def record_throttles(self) -> None:
+        counts = [node.group.throttled_periods() for node in self.stage.nodes]
+        while True:
+            start = now()
+            time.sleep(1)
+            before = counts
+            counts = [node.group.throttled_periods() for node in self.stage.nodes]
+            if any(new - old >= 2 for old, new in zip(before, counts)):
+                self.truth.throttles.append(Span(start, now()))
 
     def play(self) -> None:
         try:

@@ -203,6 +203,9 @@ class Scorer:
             near = [episode for episode in self.truth.episodes if incident.overlaps(episode, MATCH_MS)]
             kind, done = (near[0].kind, describe(near[0])) if near else (OUTSIDE, "nothing")
             measure = "on quiet night" if self.truth.is_quiet else "spurious"
+            # A limit that suits one machine delays the members on a slower one.
+            if any(incident.overlaps(span) for span in self.truth.throttles):
+                measure = "throttled"
             self.miss(kind, measure, incident, done, quote([incident]))
 
 

@@ -71,6 +71,7 @@ def print_targets(scores: dict[str, Score]) -> bool:
         ("the true cause is stated, or is the first of at most three candidates", "named", f"at least {min_named}"),
         ("incidents on quiet nights", "on quiet night", "0"),
         ("incidents on other nights that match no episode and no harm", "spurious", "0"),
+        ("incidents without an episode, while a member was at its CPU limit", "throttled", ""),
         (f"elections with other causes in recording and logs, of {first.total('elections')}", "two causes", "0"),
         ("elections whose cause only one of them has", "cause in one report", ""),
         (f"gaps that are not named, of {first.total('gaps')}", "gap unnamed", ""),

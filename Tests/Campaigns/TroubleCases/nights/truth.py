@@ -90,6 +90,8 @@ class Truth(Span):
     harm: list[Harm] = field(default_factory=list)
     # The machine did not run the night's own process during these spans.
     stalls: list[Span] = field(default_factory=list)
+    # The seconds in which the kernel held a member back at its CPU limit, in at least two periods.
+    throttles: list[Span] = field(default_factory=list)
     # The reason why the night ended early. Its finished episodes are still scored.
     error: str = ""
 
@@ -102,6 +104,7 @@ def load(folder: Path) -> Truth:
     fields["episodes"] = [decode_outcome(episode) for episode in fields["episodes"]]
     fields["harm"] = [Harm(**harm) for harm in fields["harm"]]
     fields["stalls"] = [Span(**stall) for stall in fields["stalls"]]
+    fields["throttles"] = [Span(**span) for span in fields.get("throttles", [])]
     return Truth(**fields)
 
 
