@@ -335,6 +335,24 @@ extension Integration.FlagTests {
         #expect(ready.revents != 0 && status == 0, "\(child.errors)")
     }
 
+    /// A founder may log "serving" before it is ready, and before it has a leader.
+    @Test(arguments: 1...20) func aSignalRightAfterServingGivesACleanStop(round: Int) async throws {
+        let scratch = try Scratch()
+        let ports = try TestPorts.free(2)
+        let cluster = "n1=http://127.0.0.1:\(ports[1])"
+        let node = ServeNode(name: "n1", clientPort: ports[0], peerPort: ports[1], initialCluster: cluster, in: scratch)
+        let script = """
+            import subprocess, sys
+            node = subprocess.Popen(sys.argv[1:], stderr=subprocess.PIPE)
+            next(line for line in node.stderr if b'"serving"' in line)
+            node.terminate()
+            node.communicate()
+            sys.exit(node.returncode)
+            """
+        let child = try ChildProcess(["/usr/bin/env", "python3", "-c", script, quarterdeck] + node.arguments, in: scratch)
+        #expect(try await child.exit() == 0, "\(child.errors)")
+    }
+
     @Test func systemdHearsWhenTheNodeIsReadyAndWhenItStops() async throws {
         let scratch = try Scratch()
         let path = scratch.file("notify")

@@ -49,7 +49,7 @@ enum ServeRunner {
             console == nil ? ClientMonitor(isPlayground: false, logWrite: options.logsWrites ? logWrite : nil) : nil
         // A console that does not say how things stand is not there any more, and its end is ours.
         if let console, wait(for: console.hasOrdered, or: signals) { return 130 }
-        let isReady = NIOLockedValueBox(false)
+        let isRunning = NIOLockedValueBox(false)
         let started = Completion.after {
             var environment = NodeEnvironment(clientGroup: clientGroup, replicaGroup: replicaGroup, logger: logger)
             environment.disk = disk
@@ -61,11 +61,11 @@ enum ServeRunner {
                 environment.metricsGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
             }
             environment.observe = { note, _ in
+                isRunning.withLockedValue { $0 = true }
                 guard case .raft(.leaderChanged(let leader, _)) = note else { return }
                 readiness?.noteLeader(isKnown: leader != .none)
             }
             environment.onReady = {
-                isReady.withLockedValue { $0 = true }
                 readiness?.noteReady()
                 manager?.tell("READY=1")
             }
@@ -90,8 +90,8 @@ enum ServeRunner {
             }
         }
         let isInterrupted = wait(for: started, or: signals)
-        // A ready member serves clients just before its start returns, so it gets a clean stop.
-        if isInterrupted, isReady.withLockedValue({ $0 }), wait(for: started, or: signals) { return 130 }
+        // A member that runs may serve clients already, and its start returns within an election timeout.
+        if isInterrupted, isRunning.withLockedValue({ $0 }), wait(for: started, or: signals) { return 130 }
         guard let result = outcome.withLockedValue({ $0 }) else { return 130 }
         let node: Node
         switch result {
