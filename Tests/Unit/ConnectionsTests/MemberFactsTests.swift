@@ -48,7 +48,7 @@ import Testing
         learner = ListedMember(id: 2, name: "n2", endpoint: "a:2", isLearner: true)
         learner.urls = (peer: ["http://a:2380"], client: ["http://a:2379"])
         knowledge.apply(.members([voters[0], learner], isChange: false), at: start)
-        #expect(knowledge.takeEvents().isEmpty, "the first lists are no news")
+        #expect(knowledge.takeEvents().isEmpty, "the first lists cause no events")
         knowledge.apply(.members(voters, isChange: true), at: start)
         #expect(knowledge.takeEvents().map(\.kind) == [.note("n2 is a voter now", isBad: false), .note("n3 was added to the cluster", isBad: false)])
         knowledge.apply(.members([voters[0], voters[1]], isChange: true), at: start)
