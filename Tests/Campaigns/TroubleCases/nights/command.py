@@ -115,7 +115,8 @@ def kept_folders(place: Path) -> Iterable[Path]:
 def score_night(build: Build, recording: Path, night: truth.Truth, strip: bool) -> reports.Document:
     """Returns the output of `report`. If `report` fails, the night counts as one without incidents."""
     answers = reports.Reports([], [], {})
-    logs = sorted(recording.parent.glob("m?.log*")) if night.has_logs else []
+    # `report --logs` reads only etcd's logs.
+    logs = sorted(recording.parent.glob("m?.log*")) if night.has_logs and night.engine == "etcd" else []
     try:
         with reports.without_summaries(recording) if strip else nullcontext(recording) as directory:
             answers = reports.ask(build.program, directory, night, logs)

@@ -84,8 +84,11 @@ def pair_elections(program: str, pages: list[Document], logs: list[Path]) -> lis
     recorded = {row["term"]: row for page in pages for row in page.get("elections", []) if "term" in row}
     if not recorded or not logs:
         return []
-    logged = run_report(program, logs[0].parent, [f"--logs={log}" for log in logs])["elections"]
-    return [(recorded[row["term"]], row) for row in logged if row.get("term") in recorded]
+    rows = run_report(program, logs[0].parent, [f"--logs={log}" for log in logs])["elections"]
+    logged = {row.get("term"): row for row in rows}
+    if missing := sorted(recorded.keys() - logged.keys()):
+        raise SetupError(f"report --logs lacks the elections of terms {missing}, which the recording has")
+    return [(row, logged[term]) for term, row in recorded.items()]
 
 
 def call(program: str, recording: Path, *options: str) -> Any:
