@@ -12,10 +12,11 @@ NAMES = f"DNS:localhost,DNS:{HOST},IP:127.0.0.1,IP:{ADDRESS}"
 @dataclass
 class Authority:
     certificate: str
+    key: Path = WORK / "ca.key"
 
     def __post_init__(self) -> None:
         Path(self.certificate).parent.mkdir(parents=True, exist_ok=True)
-        run(*NEW, "-subj", "/CN=etcd-ca", "-keyout", WORK / "ca.key", "-out", self.certificate)
+        run(*NEW, "-subj", "/CN=etcd-ca", "-keyout", self.key, "-out", self.certificate)
 
     def issue(self, certificate: str, key: str, usage: str, names: str = NAMES) -> list[str]:
         """Returns etcdctl's flags for the pair."""
@@ -23,7 +24,7 @@ class Authority:
         extensions = ("basicConstraints=CA:FALSE", f"extendedKeyUsage={usage}", f"subjectAltName={names}")
         run(
             *NEW, "-subj", f"/CN={Path(certificate).stem}", "-keyout", key, "-out", certificate,
-            "-CA", self.certificate, "-CAkey", WORK / "ca.key", *(word for x in extensions for word in ("-addext", x)),
+            "-CA", self.certificate, "-CAkey", self.key, *(word for x in extensions for word in ("-addext", x)),
         )
         return [f"--cacert={self.certificate}", f"--cert={certificate}", f"--key={key}"]
 

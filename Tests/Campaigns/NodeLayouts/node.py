@@ -67,6 +67,12 @@ def processes() -> dict[int, tuple[int, str, bool]]:
     return found
 
 
+def sshd_helpers(openssh: Path) -> list[str]:
+    """The settings that name the further programs of an unpacked sshd, which it starts from OpenSSH 9.8 on."""
+    helpers = {part: openssh / f"usr/lib/openssh/sshd-{part.lower()}" for part in ("Session", "Auth")}
+    return [f"Sshd{part}Path {path}" for part, path in helpers.items() if path.exists()]
+
+
 class Node:
     """Call it only inside the namespaces. Whatever it starts ends with them."""
 
@@ -119,10 +125,7 @@ class Node:
         self.configure_ssh("")
         run("chown", "-R", "operator", "/home/operator")
         settings = [f"HostKey {WORK}/host-key", f"AuthorizedKeysFile {WORK}/keys", "UsePAM no", f"SetEnv PATH={PATH}"]
-        # From OpenSSH 9.8 on, sshd starts further programs.
-        helpers = {part: openssh / f"usr/lib/openssh/sshd-{part.lower()}" for part in ("Session", "Auth")}
-        settings += [f"Sshd{part}Path {path}" for part, path in helpers.items() if path.exists()]
-        write(WORK / "sshd_config", "\n".join([*settings, ""]))
+        write(WORK / "sshd_config", "\n".join([*settings, *sshd_helpers(openssh), ""]))
         libraries = next((openssh / "usr/lib").glob("*-linux-gnu"))
         self.start(f"LD_LIBRARY_PATH={libraries} exec {openssh}/usr/sbin/sshd -D -e -f {WORK}/sshd_config")
         self.started.clear()
