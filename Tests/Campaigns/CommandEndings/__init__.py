@@ -1,0 +1,1 @@
+"""The campaign `endings`. main.py describes it."""
