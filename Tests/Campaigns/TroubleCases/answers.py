@@ -3,6 +3,7 @@
 import json
 import re
 from dataclasses import dataclass, field
+from itertools import takewhile
 from typing import Any
 
 # The exit status of `--alerts` is the index in this list.
@@ -37,6 +38,10 @@ class Answer:
     not_checked: set[str] = field(default_factory=set)
     # The names of the alerts, if the outlet gives them.
     rules: list[str] | None = None
+    # Further text with explanations and advice.
+    pages: list[str] = field(default_factory=list)
+    # The Unix time of the sentence, or an earlier one.
+    time: float = 0
 
     @property
     def is_green(self) -> bool:
@@ -66,7 +71,7 @@ def from_sentence(outlet: str, status: str, sentence: str) -> Answer:
         answer.spare = words[counted[1]] if counted[1] in words else int(counted[1].split()[0])
     # The reasons in parentheses and the sentences that follow do not name claims.
     unchecked = re.sub(r"\([^)]*\)", "", sentence.partition("Not checked:")[2]).partition(". ")[0].lower()
-    answer.not_checked = {claim for claim, pattern in CLAIM_WORDS.items() if re.search(f"{pattern}|anything", unchecked)}
+    answer.not_checked = {claim for claim, words in CLAIM_WORDS.items() if re.search(f"{words}|anything", unchecked)}
     return answer
 
 
@@ -75,6 +80,28 @@ def headline(screen: str) -> str:
     below_tabs = screen.partition("Overview")[2].partition("\n")[2].strip()
     paragraph = re.split(r"\n\s*\n|\n.*[━╭]", below_tabs)[0]
     return " ".join(re.sub(r"\s{2,}↵.*", "", paragraph).split())
+
+
+def shows_members(screen: str) -> bool:
+    return "[6 Members]" in screen
+
+
+def offers_step(screen: str) -> bool:
+    """True if Enter does something about the first problem in Members."""
+    return re.search(r"\d problems?\b.*↵", screen) is not None
+
+
+def has_page(screen: str) -> bool:
+    return "┍" in screen
+
+
+def page_text(screen: str) -> str:
+    """The text of an open page, or else that between the tabs and the keys. Lines are joined, without frames."""
+    rows = screen.splitlines()[2:-1]
+    if top := next(filter(has_page, rows), None):
+        rows = [row[top.index("┍") : top.rfind("┑")] for row in rows[rows.index(top) :]]
+        rows = list(takewhile(lambda row: not row.startswith("╰"), rows))
+    return " ".join(re.sub(r"[\u2500-\u259f]", " ", " ".join(rows)).split())
 
 
 def is_undecided(screen: str) -> bool:
@@ -117,6 +144,7 @@ def from_attach(output: str, exit_status: int) -> Answer:
     sentences = [alert["reason"] for alert in alerts] + document.get("unknown", []) + document.get("notes", [])
     answer = from_document("attach", document, exit_status, sentences)
     answer.rules = [alert["rule"] for alert in document["alerts"]]
+    answer.pages = [f"{alert['reason']} {alert.get('remedy', '')}" for alert in alerts]
     if IGNORED_RULE in answer.rules and answer.status != "unknown":
         answer.status = worst([alert["severity"] for alert in alerts])
     return answer

@@ -1,7 +1,7 @@
 """Generates the case of a seed. The Swift tests read the same cases through `trouble --list`."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 Fault = dict[str, Any]
@@ -27,6 +27,13 @@ MEMBER_FAULTS = {"down", "hang", "crash-loop", "lag", "old-data", "other-data", 
 REPEATABLE = {"down", "hang", "unreachable"}
 # --force-new-cluster ends the other members, so most other faults would have no effect.
 COMPATIBLE_WITH_FORCE = {"force-new-cluster", "unreachable", "full"}
+# These faults of etcd replace those that a seed has drawn; see incidents.py.
+INCIDENTS = ["split", "cut-off", "damaged", "stranger", "gone"]
+INCIDENT_PERCENT = 25
+# Of the cases of etcd that have TLS or an incident.
+SSH_PERCENT = 75
+# Separates the numbers of `add_arrival` from the others.
+ARRIVAL_STREAM = 118 << 32
 
 
 @dataclass(frozen=True)
@@ -45,6 +52,10 @@ class Case:
     login: str = "none"
     # An intermediate signs the members' certificates.
     chain: bool = False
+    # The nodes that the operator names with ssh://, in place of endpoints.
+    nodes: list[int] = field(default_factory=list)
+    # How the nodes run etcd: "kubeadm" or "unit". With "none", members have only a network of their own.
+    layout: str = "none"
 
     @property
     def size(self) -> int:
@@ -105,7 +116,7 @@ def generate(seed: int) -> Case:
         fault = draw_fault(kind, case, random)
         if all(are_compatible(fault, other, case.engine) for other in case.faults):
             case.faults.append(fault)
-    return add_access(case, Random(~seed))
+    return add_arrival(add_access(case, Random(~seed)), Random(ARRIVAL_STREAM + seed))
 
 
 def add_access(case: Case, random: Random) -> Case:
@@ -118,6 +129,51 @@ def add_access(case: Case, random: Random) -> Case:
     if not case.faults and case.engine == "etcd" and case.voters > 1 and random.chance(30):
         case.faults.append({"kind": "no-commit"})
     return case
+
+
+def add_arrival(case: Case, random: Random) -> Case:
+    """Gives some cases of etcd an incident, and lets the operator of many come through ssh."""
+    if case.engine != "etcd":
+        return case
+    if random.chance(INCIDENT_PERCENT):
+        case = with_incident(case, random)
+    # A firewall between the operator and a member would not affect a tunnel.
+    if not case.tls or case.faults_of("unreachable") or not random.chance(SSH_PERCENT):
+        return case
+    return replace(case, endpoints="all", nodes=draw_nodes(case, random), layout=random.pick(["kubeadm", "unit"]))
+
+
+def with_incident(case: Case, random: Random) -> Case:
+    kind = random.pick(INCIDENTS) if case.voters > 1 else "damaged"
+    fault: Fault = {"kind": kind}
+    if kind == "stranger":
+        # The leader replaces the member.
+        fault["member"] = 1 + random.below(case.voters - 1)
+    elif kind != "split":
+        fault["member"] = random.below(case.voters)
+    if kind == "cut-off":
+        fault["how"] = random.pick(["drop", "reset"])
+    if kind == "damaged":
+        fault["how"] = random.pick(["meta", "pages", "empty"])
+    return replace(case, learners=0, tls=True, endpoints="all", login="none", faults=[fault])
+
+
+def draw_nodes(case: Case, random: Random) -> list[int]:
+    """An operator who names one node often takes the one in trouble, unless it is gone."""
+    present = [member for member in range(case.voters) if member not in case.members_with("gone")]
+    if random.chance(40):
+        return list(range(case.voters))
+    troubled = [fault["member"] for fault in case.faults if fault.get("member") in present]
+    prefers_troubled = bool(case.faults_of("cut-off")) or random.chance(50)
+    return [random.pick(troubled if troubled and prefers_troubled else present)]
+
+
+def generate_outage(seed: int) -> Case:
+    """All members are killed, and later all nodes lose power; see outage.py."""
+    random = Random(seed)
+    killed = {"kind": "all-killed", "seconds": 8 + random.below(8), "how": random.pick(["signal", "oom-kill"])}
+    faults = [killed, {"kind": "power-loss", "seconds": 8 + random.below(8)}]
+    return Case(seed, "etcd", 3, 0, tls=True, busy=True, endpoints="all", faults=faults, nodes=[0, 1, 2], layout="unit")
 
 
 def is_possible(kind: str, case: Case) -> bool:

@@ -63,6 +63,9 @@ def create_authority() -> None:
     KEY.chmod(0o644)
     # As in real life, peer ports do not accept the operator's certificate from the operator's address.
     issue(OPERATOR, [network.ROUTER], time.time() + LONG_LIFE_SECONDS)
+    # kubeadm puts a client's pair beside the server's.
+    (DIRECTORY / "healthcheck-client.crt").symlink_to(OPERATOR)
+    (DIRECTORY / "healthcheck-client.key").symlink_to(KEY)
 
 
 def issue_for_member(

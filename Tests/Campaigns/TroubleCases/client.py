@@ -140,6 +140,12 @@ class Client:
     def add_learner(self, peer_url: str) -> bool:
         return bool(self.call("Cluster/MemberAdd", [encode({1: peer_url.encode(), 2: True})]))
 
+    def add_voter(self, peer_url: str) -> bool:
+        return bool(self.call("Cluster/MemberAdd", [encode({1: peer_url.encode()})]))
+
+    def remove_member(self, member_id: int) -> bool:
+        return bool(self.call("Cluster/MemberRemove", [encode({1: member_id})]))
+
     def move_leader(self, member_id: int) -> bool:
         return bool(self.call("Maintenance/MoveLeader", [encode({1: member_id})]))
 

@@ -16,12 +16,14 @@ OLD_KEY_COUNT = 10
 
 
 class Cluster:
-    def __init__(self, case: Case, programs: Programs) -> None:
+    def __init__(self, case: Case, programs: Programs, member_type: type[Member] = Member) -> None:
         self.case = case
-        self.members = [Member(number, case, programs) for number in range(case.size)]
+        self.members = [member_type(number, case, programs) for number in range(case.size)]
         self.voters = self.members[:case.voters]
         self.closing = threading.Event()
         self.threads: list[threading.Thread] = []
+        # The Unix time when all faults were in effect.
+        self.broken_since = 0.0
 
     def found(self) -> None:
         """Returns when every member works and member 0 leads."""

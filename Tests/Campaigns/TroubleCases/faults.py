@@ -6,7 +6,7 @@ import ssl
 import time
 from collections.abc import Callable
 
-from . import certificates, network
+from . import certificates, incidents, network
 from .cases import Fault
 from .cluster import Cluster
 from .member import Member
@@ -146,6 +146,11 @@ FAULTS: dict[str, Callable[[Cluster, Fault], None]] = {
     "down": down,
     "hang": hang,
     "crash-loop": crash_loop,
+    "split": incidents.split,
+    "cut-off": incidents.cut_off,
+    "damaged": incidents.damaged,
+    "stranger": incidents.stranger,
+    "gone": incidents.gone,
 }
 
 
@@ -153,3 +158,4 @@ def apply_faults(cluster: Cluster) -> None:
     for kind, apply in FAULTS.items():
         for fault in cluster.case.faults_of(kind):
             apply(cluster, fault)
+    cluster.broken_since = time.time()

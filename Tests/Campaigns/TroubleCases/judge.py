@@ -32,6 +32,8 @@ class Judgement:
     # The members that took a write from a client which checks certificates. A full cluster still takes deletes.
     serving: frozenset[int]
     takes_puts: bool
+    # The voters that took a write from any client.
+    writing: frozenset[int]
 
 
 @dataclass(frozen=True)
@@ -64,7 +66,7 @@ def judge(cluster: Cluster, observer: Observer) -> Judgement:
         *compare_data([member for member in up if member not in behind]),
     ]
     serving = [voter for voter in voters if services[voter].verified_write]
-    return Judgement(findings, numbers(voters), numbers(serving), bool(writers))
+    return Judgement(findings, numbers(voters), numbers(serving), bool(writers), numbers(serving + writers))
 
 
 def numbers(members: list[Member]) -> frozenset[int]:
@@ -80,12 +82,26 @@ def members_in_question(cluster: Cluster) -> list[Member]:
 
     If the only endpoint has founded its own cluster, the operator asks about that cluster, and it may be healthy.
     """
+    if cluster.case.nodes:
+        return members_behind_nodes(cluster)
     if cluster.case.endpoints == "all":
         return cluster.members
     entries = cluster.voters if cluster.case.endpoints == "balancer" else cluster.voters[:1]
     lists = concurrently(lambda member: member.client.peer_urls(), entries)
     listed = {url for urls in lists for url in urls or ()}
     return [member for member in cluster.members if member.peer_url in listed] or cluster.members
+
+
+def members_behind_nodes(cluster: Cluster) -> list[Member]:
+    """The members on the named nodes, those in their settings that run, and the members that all these list.
+
+    Settings outlive a removal. So a member that has ended, and that no other lists, does not count.
+    """
+    named = [cluster.members[number] for number in cluster.case.nodes]
+    entries = {*named, *(founder for member in named for founder in member.founders if founder.is_running)}
+    lists = concurrently(lambda member: member.client.peer_urls(), entries)
+    listed = {url for urls in lists for url in urls or ()}
+    return [member for member in cluster.members if member in entries or member.peer_url in listed or not listed]
 
 
 def try_service(member: Member, voters: list[Member]) -> Service:

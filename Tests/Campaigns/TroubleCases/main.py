@@ -6,20 +6,25 @@ import os
 import signal
 import sys
 import time
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 
 from . import report
 from .campaign import run_cases
-from .cases import generate
+from .cases import Case, generate, generate_outage
 from .failovers import command as failovers
 from .nights import command as nights
+from .nodes import ssh
 from .programs import find_programs
+from .trial import ALERT_LEVELS
 from .waiting import SetupError
 
 DESCRIPTION = """Builds clusters of etcd and of our engine, applies generated faults, and asks the console,
 `attach --alerts`, `clusters --alerts`, `exporter` and `record` for their verdicts. A judge then uses the cluster,
 and kills the members that "may fail". Each seed runs in its own namespaces, so it needs root, except for --list.
+The outlets start after the faults, and in many cases of etcd they attach through ssh://.
+
+With --outages all members of etcd stop for a known time, and `report --logs` must find it in their real journals.
 
 With --nights it plays a series of faults and loads beside `record`, and scores the causes that `report` names.
 Nights also need the cpu controller of cgroup v1.
@@ -31,15 +36,20 @@ EXAMPLES = """examples:
   Tests/Campaigns/trouble --seed 17 --verbose --keep /tmp/trouble
   Tests/Campaigns/trouble --seeds 1-50 --etcd /usr/local/bin/etcd
   Tests/Campaigns/trouble --list --seeds 1-5000
+  Tests/Campaigns/trouble --outages 1-4
   Tests/Campaigns/trouble --nights 1-60 --keep /tmp/kept
   Tests/Campaigns/trouble --failovers 1-20 --etcd /opt/3.6/etcd,/opt/3.7/etcd
   Tests/Campaigns/trouble --score /tmp/kept
 
 The exit status is 1 if a seed fails or cannot be set up, or if the nights or failovers miss a target.
 It is 2 if the campaign cannot begin."""
-# Our engine: hang and down, unreachable, no fault, lag, force-new-cluster.
-# etcd: expired peer certificates, new-cluster, crash-loop, links, old-data.
-CI_SEEDS = [9, 14, 20, 42, 67, 29, 44, 47, 64, 77]
+# The slowest come first. Our engine: hang and down (9), no fault (20), unreachable (14).
+# etcd through ssh: down with three nodes named (52), cut-off (101), split (86), the only member damaged (59).
+# etcd directly: old-data (77), expired peer certificates (29).
+CI_SEEDS = [9, 52, 101, 86, 59, 77, 29, 20, 14]
+CI_OUTAGES = [1]
+# No generated fault makes a call or a disk slow. With these levels, a busy machine raises no alert either.
+CI_ALERT_LEVELS = "call=1m,disk=1m,network=1m"
 # A case mostly waits. With more of them, the outlets run into their timeouts.
 JOBS_PER_CORE = 7
 # A case needs up to 500 MB.
@@ -65,7 +75,8 @@ def parse_arguments() -> argparse.Namespace:
     seeds = parser.add_mutually_exclusive_group(required=True)
     seeds.add_argument("--seed", dest="seeds", type=positive, nargs=1, metavar="N", help="one seed")
     seeds.add_argument("--seeds", type=seed_range, metavar="A-B", help="a range of seeds")
-    seeds.add_argument("--ci", dest="seeds", action="store_const", const=CI_SEEDS, help="ten fixed seeds")
+    seeds.add_argument("--ci", dest="seeds", action="store_const", const=CI_SEEDS, help="fixed seeds and one outage")
+    seeds.add_argument("--outages", type=seed_range, metavar="A-B", help="a range of seeds with two outages each")
     seeds.add_argument("--nights", type=seed_range, metavar="A-B", help="a range of nights")
     seeds.add_argument("--failovers", type=seed_range, metavar="A-B", help="a range of seeds with three failovers each")
     seeds.add_argument("--score", type=Path, metavar="DIR", help="score the seeds that --keep left in DIR again")
@@ -77,25 +88,35 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--verbose", action="store_true", help="print the outlets' sentences")
     quarterdeck = "the console and our engine (default: $QUARTERDECK_BINARY or .build/release/quarterdeck)"
     parser.add_argument("--quarterdeck", metavar="PATH", help=quarterdeck)
-    etcd = "any etcd; an etcdutl or etcdctl beside it restores snapshots (default: the 3.4 that Tests/run --all installs)"
+    etcd = "any etcd; an etcdutl or etcdctl beside it restores snapshots (default: the 3.4 of Tests/run --all)"
     parser.add_argument("--etcd", metavar="PATH", help=etcd)
     nights.add_options(parser)
     arguments = parser.parse_args()
-    if arguments.seeds and (arguments.only or arguments.baseline):
+    if arguments.seeds is CI_SEEDS:
+        arguments.outages = CI_OUTAGES
+        os.environ.setdefault(ALERT_LEVELS, CI_ALERT_LEVELS)
+    arguments.has_cases = bool(arguments.seeds or arguments.outages)
+    if arguments.has_cases and (arguments.only or arguments.baseline):
         parser.error("--only and --baseline need --nights or --score")
     if arguments.score and arguments.list:
         parser.error("--list does not work with --score")
     if arguments.failovers:
         arguments.jobs = arguments.jobs or failovers.DEFAULT_JOBS
-    arguments.jobs = arguments.jobs or (jobs if arguments.seeds else nights.DEFAULT_JOBS)
+    arguments.jobs = arguments.jobs or (jobs if arguments.has_cases else nights.DEFAULT_JOBS)
     return arguments
+
+
+def chosen_cases(arguments: argparse.Namespace) -> list[Case]:
+    return [*map(generate_outage, arguments.outages or []), *map(generate, arguments.seeds or [])]
 
 
 def run_campaign(arguments: argparse.Namespace) -> int:
     if os.geteuid() != 0:
         raise SetupError("network namespaces need root. Run it with sudo; the members run as an ordinary user.")
     programs = find_programs(arguments.quarterdeck, arguments.etcd)
-    cases = [generate(seed) for seed in arguments.seeds]
+    cases = chosen_cases(arguments)
+    if any(case.nodes for case in cases):
+        programs = replace(programs, openssh=ssh.find_server())
     keep = arguments.keep.resolve() if arguments.keep else None
     started = time.monotonic()
     results = []
@@ -112,14 +133,14 @@ def main() -> int:
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     arguments = parse_arguments()
-    if arguments.list and arguments.seeds:
-        for seed in arguments.seeds:
-            print(json.dumps(asdict(generate(seed)), separators=(",", ":")))
+    if arguments.list and arguments.has_cases:
+        for case in chosen_cases(arguments):
+            print(json.dumps(asdict(case), separators=(",", ":")))
         return 0
     try:
         if failovers.is_requested(arguments):
             return failovers.run(arguments)
-        return run_campaign(arguments) if arguments.seeds else nights.run(arguments)
+        return run_campaign(arguments) if arguments.has_cases else nights.run(arguments)
     except SetupError as error:
         print(f"trouble: {error}", file=sys.stderr)
         return 2

@@ -16,6 +16,8 @@ from .words import name
 
 # The quota in cases with the fault "full".
 SMALL_QUOTA_BYTES = 3 << 20
+# With the fault "damaged", the initial data must cause a snapshot. Otherwise etcd rebuilds an empty file from its WAL.
+SMALL_SNAPSHOT_COUNT = 20
 
 
 class Member:
@@ -65,6 +67,8 @@ class Member:
         ]
         if self.case.faults_of("full"):
             flags.append(f"--quota-backend-bytes={SMALL_QUOTA_BYTES}")
+        if self.case.faults_of("damaged"):
+            flags.append(f"--snapshot-count={SMALL_SNAPSHOT_COUNT}")
         if self.case.login != "none":
             flags += ["--bcrypt-cost=4", "--auth-token-ttl=3600"]
         if self.case.tls:
@@ -76,12 +80,17 @@ class Member:
         return flags
 
     def start(self, *extra_flags: str) -> None:
+        self.process = self.launch([*self.identity_flags(), *self.server_flags(), *extra_flags])
+        self.started = time.monotonic()
+
+    def launch(self, flags: list[str]) -> subprocess.Popen[bytes]:
         prefix = [*network.on_host(self.name), *self.programs.as_user]
-        flags = [*self.identity_flags(), *self.server_flags(), *extra_flags]
         command = [*prefix, *self.programs.server(self.case.engine), *flags]
         with open(LOGS / f"{self.name}.log", "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.started = time.monotonic()
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def save_log(self) -> None:
+        """Puts the log among the case's logs, if the member writes it elsewhere."""
 
     def kill(self) -> None:
         if self.process:
@@ -96,5 +105,6 @@ class Member:
         self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
 
-    def restore(self, snapshot: Path) -> None:
-        run([*self.programs.as_user, *self.programs.restore(self.case.engine), str(snapshot), *self.identity_flags()])
+    def restore(self, snapshot: Path, flags: list[str] | None = None) -> None:
+        command = [*self.programs.as_user, *self.programs.restore(self.case.engine), str(snapshot)]
+        run([*command, *(flags or self.identity_flags())])

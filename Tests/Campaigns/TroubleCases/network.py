@@ -73,6 +73,10 @@ def cut_operator(member: int, how: str) -> None:
     add_rules(f"ip saddr {OPERATOR} ip daddr {address(member)} ip protocol tcp {ACTIONS[how]}")
 
 
+def unplug(member: int) -> None:
+    add_rules(f"ip saddr {address(member)} drop", f"ip daddr {address(member)} drop")
+
+
 def drop_large_packets(member: int) -> None:
     """Acts like a wrong MTU between a member and its peers: heartbeats arrive, but large entries do not."""
     large = f"ip daddr {address(member)} meta length > {LARGE_PACKET_BYTES}"

@@ -58,6 +58,10 @@ class Observer:
         return any(self.slowest_seconds[member.number] > SLOW_SECONDS for member in steady)
 
     @property
+    def saw_elections(self) -> bool:
+        return any(self.elections(member) for member in self.cluster.members)
+
+    @property
     def saw_changes(self) -> bool:
         """True if outlets may have seen different states because they looked at different moments."""
         return any(len(changes) > 1 for changes in self.pids + self.terms)

@@ -6,15 +6,17 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
 
 from . import answers, certificates, network
 from .answers import Answer
 from .client import PASSWORD
 from .cluster import Cluster
 from .programs import Programs, run
-from .sandbox import HOME, LOGS, PRECEDENCE_NICE, set_session_nice
+from .sandbox import HOME, LOGS
 from .waiting import SetupError, concurrently, eventually
+from .words import name
 
 RECORDING = HOME / "recording"
 CONSOLE_SECONDS = 12
@@ -23,6 +25,10 @@ ONE_TIME_OUTLETS = ("attach", "clusters", "exporter")
 START_DELAY_SECONDS = {"console": 0.5, "attach": 1.5, "clusters": 3, "exporter": 4.5}
 # The outlets need about ten seconds. One that needs longer than this hangs.
 LIMIT_SECONDS = 60
+# An outlet ends within 5 s of SIGTERM. The limit is for a loaded machine.
+STOP_SECONDS = 15
+# A page opens at once, but some steps do not have one.
+PAGE_SECONDS = 5
 
 
 class Crash(Exception):
@@ -31,6 +37,8 @@ class Crash(Exception):
 
 def connection_flags(cluster: Cluster) -> list[str]:
     case = cluster.case
+    if case.nodes:
+        return ["--endpoints", ",".join(f"ssh://{name(node)}" for node in case.nodes)]
     urls = [member.client_url for member in cluster.members]
     balancer = urls[0].replace(network.address(0), network.BALANCER)
     endpoints = {"all": urls, "one": urls[:1], "balancer": [balancer]}[case.endpoints]
@@ -52,21 +60,30 @@ class Outlets:
         self.tmux = [*self.prefix, "tmux", "-u", "-f", "/dev/null", "-S", str(HOME / "tmux")]
         user = cluster.case.login
         login = [] if user == "none" else ["--user", user, "--password-command", f"echo {PASSWORD}"]
-        run([*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags, *login])
+        self.add_cluster = [*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags, *login]
         if login:
             self.flags += ["--user", f"{user}:{PASSWORD}"]
 
     def ask(self) -> list[Answer]:
+        started = time.time()
         recorder = self.start("record", ["record", "--to", str(RECORDING), *self.flags])
         questions: dict[str, Callable[[], Answer]] = {
             "console": self.console,
             "attach": lambda: answers.from_attach(*self.once("attach", "--alerts", "--json", *self.flags)),
-            "clusters": lambda: answers.from_clusters(*self.once("clusters", "--alerts", "--json")),
+            "clusters": self.clusters,
             "exporter": lambda: answers.from_exporter(*self.once("exporter", "--once", *self.flags)),
         }
         replies = concurrently(lambda outlet: guarded(outlet, questions[outlet]), questions)
         recorded = stop_recorder(recorder)
-        return answers.comparable(replies + ([recorded] if recorded else []))
+        return replies + ([replace(recorded, time=started)] if recorded else [])
+
+    def clusters(self) -> Answer:
+        try:
+            run(self.add_cluster)
+        except SetupError:
+            self.ended.release()
+            raise
+        return answers.from_clusters(*self.once("clusters", "--alerts", "--json"))
 
     def start(self, outlet: str, arguments: list[str]) -> subprocess.Popen[bytes]:
         with open(LOGS / f"{outlet}.out", "wb") as output, open(LOGS / f"{outlet}.err", "wb") as errors:
@@ -85,37 +102,60 @@ class Outlets:
             raise Crash(signal.Signals(-process.returncode).name)
         return (LOGS / f"{outlet}.out").read_text(), process.returncode
 
-    def start_console(self) -> None:
-        """tmux and its pane have sessions of their own. Without the case's precedence, the other cases starve them."""
-        window = ["new-session", "-d", "-x", "200", "-y", "60", "-P", "-F", "#{pid} #{pane_pid}"]
-        server, pane = map(int, run([*self.tmux, *window, self.quarterdeck, "attach", *self.flags]).split())
-        set_session_nice(PRECEDENCE_NICE, server)
-        with suppress(ProcessLookupError):
-            eventually(lambda: os.getsid(pane) == pane, CONSOLE_SECONDS)
-        set_session_nice(PRECEDENCE_NICE, pane)
-
     def console(self) -> Answer:
-        self.start_console()
+        window = ["new-session", "-d", "-x", "200", "-y", "60", "-P", "-F", "#{pane_pid}"]
+        # The screen of a console that has ended stays readable.
+        keep_screen = ["start-server", ";", "set", "-g", "remain-on-exit", "on", ";"]
+        pid = int(run([*self.tmux, *keep_screen, *window, self.quarterdeck, "attach", *self.flags]))
         time.sleep(CONSOLE_SECONDS)
-        # A warning can become critical with time. So the console, like the recorder, is read when the others have ended.
+        # A warning can become critical with time. So the console, like the recorder, is read after the others.
         for _ in ONE_TIME_OUTLETS:
             self.ended.acquire(timeout=LIMIT_SECONDS)
+
+        def has_ended() -> bool:
+            return not Path(f"/proc/{pid}/exe").exists()
+
+        remaining = LIMIT_SECONDS - CONSOLE_SECONDS
+        screen = self.capture(lambda text: has_ended() or not answers.is_undecided(text), remaining)
+        seen = time.time()
+        (LOGS / "console.out").write_text(screen)
+        if has_ended():
+            return Answer("console", answers.BROKEN, f"It ended by itself: {' '.join(screen.split())[:300]}")
+        answer = replace(answers.from_console(screen), time=seen, pages=self.pages(screen))
+        os.kill(pid, signal.SIGTERM)
+        if not eventually(has_ended, STOP_SECONDS):
+            return replace(outlived_term("console"), time=seen, pages=answer.pages)
+        return answer
+
+    def pages(self, overview: str) -> list[str]:
+        """Returns the text of the Overview, of Members, and of the page that Enter opens for the first problem."""
+        run([*self.tmux, "send-keys", "6"])
+        screens = [overview, self.capture(answers.shows_members, STOP_SECONDS)]
+        if not answers.shows_members(screens[1]):
+            raise ValueError("the key 6 did not open Members")
+        if answers.offers_step(screens[1]):
+            run([*self.tmux, "send-keys", "Enter"])
+            screens.append(self.capture(answers.has_page, PAGE_SECONDS))
+        (LOGS / "console-pages.out").write_text("".join(screens[1:]))
+        return [answers.page_text(screen) for screen in screens]
+
+    def capture(self, is_ready: Callable[[str], bool], seconds: float) -> str:
+        """Returns the first screen that is ready, or the last one."""
         screens = []
 
-        def is_decided() -> bool:
+        def look() -> bool:
             screens.append(run([*self.tmux, "capture-pane", "-p"]))
-            return not answers.is_undecided(screens[-1])
+            return is_ready(screens[-1])
 
-        eventually(is_decided, LIMIT_SECONDS - CONSOLE_SECONDS)
-        run([*self.tmux, "kill-server"])
-        (LOGS / "console.out").write_text(screens[-1])
-        return answers.from_console(screens[-1])
+        eventually(look, seconds)
+        return screens[-1]
 
 
 def guarded(outlet: str, question: Callable[[], Answer]) -> Answer:
     time.sleep(START_DELAY_SECONDS[outlet])
     try:
-        return question()
+        answer = question()
+        return replace(answer, time=answer.time or time.time())
     except Crash as crash:
         return Answer(outlet, answers.BROKEN, f"It crashed with {crash}.")
     except subprocess.TimeoutExpired:
@@ -124,10 +164,15 @@ def guarded(outlet: str, question: Callable[[], Answer]) -> Answer:
         return Answer(outlet, answers.BROKEN, f"Its output cannot be read: {error!r}")
 
 
+def outlived_term(outlet: str) -> Answer:
+    return Answer(outlet, answers.BROKEN, f"It did not end within {STOP_SECONDS} s of SIGTERM.")
+
+
 def stop_recorder(recorder: subprocess.Popen[bytes]) -> Answer | None:
     if recorder.poll() is not None:
         return Answer("record", answers.BROKEN, f"It ended by itself, with {recorder.returncode}.")
     recorder.terminate()
-    eventually(lambda: recorder.poll() is not None, 5)
-    recorder.kill()
+    if not eventually(lambda: recorder.poll() is not None, STOP_SECONDS):
+        recorder.kill()
+        return outlived_term("record")
     return answers.from_record((LOGS / "record.out").read_text() + (LOGS / "record.err").read_text())

@@ -22,6 +22,8 @@ class Programs:
     etcd_tool: str
     # The prefix that runs a command as an ordinary user.
     as_user: list[str]
+    # The folder in which sshd is unpacked. Only cases with nodes need it.
+    openssh: str = ""
 
     def server(self, engine: str) -> list[str]:
         return [self.etcd] if engine == "etcd" else [self.quarterdeck, "serve"]

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from .answers import Answer
-from .cases import WEIGHTS
+from .cases import INCIDENTS, WEIGHTS
 from .result import Result
 from .words import describe, names
 
@@ -12,6 +12,7 @@ FIGURES: list[tuple[str, str, Callable[[Result], object]]] = [
     ("wrong", 'green or "may fail" where the judge disagrees', lambda result: result.score.wrong),
     ("differ", "outlets that disagree with each other", lambda result: result.score.disagreement),
     ("alert", "alerts on a healthy cluster", lambda result: result.score.false_alerts),
+    ("untrue", "false statements or harmful advice", lambda result: result.score.false_statements),
     ("excused", "green, with the claim named as not checked (no failure)", lambda result: result.score.excused),
     ("not set up", "cases that could not be set up (not scored)", lambda result: result.error),
 ]
@@ -46,6 +47,7 @@ def print_result(result: Result, verbose: bool) -> None:
         parts.append(f"run {result.attempts} times because of overload")
     mark = "FAIL" if result.failed else "pass"
     lines = [" | ".join([f"{result.case.seed:4} {mark} {result.seconds:3.0f} s  {describe(result.case)}", *parts])]
+    lines += [f"{'':17}UNTRUE   {statement}" for statement in score.false_statements]
     for answer in result.answers if verbose else []:
         unchecked = f" [not checked: {', '.join(sorted(answer.not_checked))}]" if answer.not_checked else ""
         lines.append(f"{'':17}{answer.outlet:9}{answer.sentence or '-'}{unchecked}")
@@ -56,7 +58,9 @@ def print_faults(results: list[Result]) -> None:
     """A seed with two kinds of faults counts in both rows."""
     print(f"\n{'fault':20}{'seeds':>6}" + "".join(f"{heading:>12}" for heading, _, _ in FIGURES))
     groups = {"none": [result for result in results if not result.case.faults]}
-    groups.update({kind: [result for result in results if result.case.faults_of(kind)] for kind in WEIGHTS})
+    for kind in [*WEIGHTS, "no-commit", *INCIDENTS, "power-loss"]:
+        groups[kind] = [result for result in results if result.case.faults_of(kind)]
+    groups["(through ssh)"] = [result for result in results if result.case.nodes]
     for kind, group in groups.items():
         counts = [sum(1 for result in group if applies(result)) for _, _, applies in FIGURES]
         if group:

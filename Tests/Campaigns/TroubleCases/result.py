@@ -22,4 +22,5 @@ class Result:
 
     @property
     def failed(self) -> bool:
-        return bool(self.error or self.score.wrong or self.score.disagreement or self.score.false_alerts)
+        score = self.score
+        return bool(self.error or score.wrong or score.disagreement or score.false_alerts or score.false_statements)

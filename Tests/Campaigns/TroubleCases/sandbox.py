@@ -5,6 +5,7 @@ and frees its networks and files. So nothing needs cleaning up, and all cases ca
 """
 
 import os
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -19,6 +20,7 @@ DATA = WORK / "data"
 LOGS = WORK / "logs"
 HOME = WORK / "home"
 PRECEDENCE_NICE = -15
+SESSION_POLL_SECONDS = 0.25
 ENVIRONMENT = {
     "PATH": os.environ.get("PATH", os.defpath),
     "HOME": str(HOME),
@@ -52,11 +54,25 @@ def prepare(engine: str) -> None:
 
 @contextmanager
 def precedence() -> Iterator[None]:
-    """Lets this case run before the other cases. Linux shares the processors between sessions, and each is one."""
+    """Lets this case run before the other cases. Linux shares the processors between sessions, and each is one.
+
+    tmux, its pane and each connection of sshd begin further sessions. The other cases would starve them.
+    """
+    ended = threading.Event()
+
+    def raise_sessions() -> None:
+        while not ended.wait(SESSION_POLL_SECONDS):
+            for process in filter(str.isdecimal, os.listdir("/proc")):
+                set_session_nice(PRECEDENCE_NICE, process)
+
     set_session_nice(PRECEDENCE_NICE)
+    thread = threading.Thread(target=raise_sessions, daemon=True)
+    thread.start()
     try:
         yield
     finally:
+        ended.set()
+        thread.join()
         set_session_nice(0)
 
 

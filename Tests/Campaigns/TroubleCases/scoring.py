@@ -23,6 +23,8 @@ class Score:
     disagreement: str = ""
     # The outlets that raised an alert on a healthy cluster.
     false_alerts: list[str] = field(default_factory=list)
+    # The sentences and the advice that contradict the truth, each with its outlet.
+    false_statements: list[str] = field(default_factory=list)
 
 
 def excuses(finding: Finding, case: Case) -> frozenset[str]:

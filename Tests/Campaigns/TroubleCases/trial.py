@@ -8,17 +8,21 @@ import sys
 import time
 from pathlib import Path
 
-from . import certificates, evidence, network, sandbox
+from . import certificates, evidence, network, outage, sandbox
+from .answers import comparable
 from .cases import Case
 from .cluster import Cluster
 from .failover import Failover
 from .faults import apply_faults
 from .judge import Finding, judge
+from .nodes import ssh
+from .nodes.members import LAYOUTS
 from .observer import Observer
 from .outlets import Outlets
 from .programs import Programs
 from .result import Result
 from .scoring import score
+from .statements import false_statements, find_truth
 from .waiting import SetupError, sleep_until
 from .writer import Writer
 
@@ -26,21 +30,36 @@ from .writer import Writer
 FAULT_SECONDS = 10
 # A member that has only just started looks like one that crashed.
 UPTIME_SECONDS = 15
+ALERT_LEVELS = "QUARTERDECK_ALERT_LEVELS"
 
 
 class Trial:
     def __init__(self, case: Case, programs: Programs) -> None:
         self.case = case
         self.programs = programs
+        levels = os.environ.get(ALERT_LEVELS)
         sandbox.prepare(case.engine)
+        if levels:
+            os.environ[ALERT_LEVELS] = levels
         network.create(case.size)
         if case.tls:
             certificates.create_authority()
         if case.endpoints == "balancer":
             start_balancer(case)
-        self.cluster = Cluster(case, programs)
+        if case.nodes:
+            ssh.prepare(case.size, programs)
+        self.cluster = Cluster(case, programs, LAYOUTS[case.layout])
 
     def run(self) -> Result:
+        members = self.cluster.members
+        try:
+            return outage.run(self.cluster, self.programs) if self.case.faults_of("power-loss") else self.arrive_late()
+        finally:
+            for member in members:
+                member.save_log()
+
+    def arrive_late(self) -> Result:
+        """The outlets start only when the faults are in effect."""
         outlets = Outlets(self.cluster, self.programs)
         writer = self.build(UPTIME_SECONDS)
         observer = Observer(self.cluster)
@@ -53,6 +72,7 @@ class Trial:
             error = "a member needed a second for its status; the machine is overloaded"
             return Result(self.case, error=error, was_overloaded=True)
         judgement = judge(self.cluster, observer)
+        truth = find_truth(self.cluster, observer, judgement)
         failover = Failover(self.cluster, judgement, self.rebuild)
         attempts: dict[frozenset[int], Finding | None] = {}
 
@@ -65,7 +85,8 @@ class Trial:
         if self.case.cluster_is_intact and judgement.findings:
             result.error = "the cluster has no fault but is not healthy; the machine may be overloaded"
         else:
-            result.score = score(self.case, answers, judgement, may_fail, observer.saw_changes)
+            result.score = score(self.case, comparable(answers), judgement, may_fail, observer.saw_changes)
+            result.score.false_statements = [text for answer in answers for text in false_statements(answer, truth)]
             evidence.write(self.case, judgement, attempts)
         result.findings = [finding.text for finding in [*judgement.findings, *attempts.values()] if finding]
         return result
@@ -81,6 +102,7 @@ class Trial:
         return writer
 
     def rebuild(self) -> Cluster:
+        """Only the judge uses the new cluster, so it needs no nodes."""
         self.cluster.close()
         self.cluster = Cluster(self.case, self.programs)
         self.build(uptime_seconds=0).stop()

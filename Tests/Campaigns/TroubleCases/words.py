@@ -1,5 +1,7 @@
-"""Names members and describes cases in words."""
+"""Names members, describes cases in words, and finds statements in the words of the outlets."""
 
+import re
+import time
 from collections.abc import Iterable
 
 from .cases import Case, Fault
@@ -13,7 +15,29 @@ MEMBER_FAULTS = {
     "other-data": "has other data",
     "new-cluster": "founded a new cluster",
     "force-new-cluster": "forced a new cluster",
+    "stranger": "was replaced and has another cluster ID",
+    "gone": "is gone with its machine",
 }
+
+# The wording of the outlets. The patterns are loose, so that a new phrase for the same statement is still checked.
+NAMES = r"m\d+(?:(?:,? and |,? or |, )m\d+)*"
+NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority)|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
+# Before a statement in its sentence, these words make it a condition, a guess or one node's view.
+HEDGE = re.compile(rf"(?i)\b(if|unless|whether|may|might|perhaps|seen from)\b|{NAMES} (has|sees|reaches|finds) $")
+FORCE = re.compile(r"--force-new-cluster")
+WARNING = re.compile(r"(?i)\b(do not|don't|never)\b")
+START = re.compile(rf"(?i)(?<![-\w])start ({NAMES}|it|them|etcd|one of them|(the|a|that|its) (\w+ )?members?)\b")
+NOT_STARTED = re.compile(r"\b(has not|has never|never) (yet )?(been )?started\b")
+# After such a step, a start is part of a repair.
+STEPS = "Stop|Restore|Rescue|Remove|Delete|Replace|Renew"
+REPAIR = re.compile(rf"\b({STEPS})\b|([.:,] |\d |^)({STEPS.lower()})\b|snapshot res|member add")
+# "for at least 4 s" and "since before 02:20:15" do not name the beginning.
+DURATION = re.compile(r"\bfor (\d+(?:\.\d+)?) (ms|s|min)\b")
+SINCE = re.compile(r"\bsince (\d\d):(\d\d):(\d\d)")
+SUPERVISOR_LINES = {"signal": re.compile(r"status=9/KILL"), "oom-kill": re.compile(r"OOM killer|oom-kill")}
+UNIT_SECONDS = {"ms": 0.001, "s": 1, "min": 60}
+DAY_SECONDS = 86400
+QUOTED_CHARACTERS = 60
 
 
 def name(member: int) -> str:
@@ -30,7 +54,7 @@ def describe(case: Case) -> str:
     parts += ["chains"] if case.chain else []
     parts += [] if case.login == "none" else [f"as {case.login}"]
     parts += ["busy"] if case.busy else []
-    parts.append(ENDPOINTS[case.endpoints])
+    parts.append(f"ssh to {names(case.nodes)} ({case.layout})" if case.nodes else ENDPOINTS[case.endpoints])
     faults = "; ".join(describe_fault(fault) for fault in case.faults)
     return f"{', '.join(parts)}: {faults or 'no fault'}"
 
@@ -45,7 +69,17 @@ def describe_fault(fault: Fault) -> str:
         return f"{fault['how']} {fault['level']} {describe_cuts(fault['cuts'])}"
     if kind == "expired":
         return f"expired {fault['port']} {fault.get('link', 'certificate')} on {names(fault['members'])}"
+    if kind == "split":
+        return "each node was restored without the member flags"
+    if kind == "all-killed":
+        return f"all members are killed for {fault['seconds']} s ({fault['how']})"
+    if kind == "power-loss":
+        return f"all nodes lose power for {fault['seconds']} s"
     member = name(fault["member"])
+    if kind == "cut-off":
+        return f"{member} is cut off from its peers ({fault['how']})"
+    if kind == "damaged":
+        return f"{member} panics with a damaged db file ({fault['how']})"
     if kind == "crash-loop":
         return f"{member} crashes every {fault['period_seconds']} s"
     if kind == "unreachable":
@@ -61,3 +95,49 @@ def describe_cuts(cuts: list[list[int]]) -> str:
         elif source < target:
             parts.append(f"{source}<>{target}")
     return " ".join(parts)
+
+
+def lead_in(match: re.Match[str]) -> str:
+    """The part of its sentence that precedes a match."""
+    return re.split(r"[.;!?] ", match.string[: match.start()])[-1][-QUOTED_CHARACTERS:]
+
+
+def quote(match: re.Match[str]) -> str:
+    return lead_in(match) + match[0]
+
+
+def quorum_denials(text: str) -> list[str]:
+    """The places that state as a fact that the cluster has no quorum."""
+    return [quote(match) for match in NO_QUORUM.finditer(text) if not HEDGE.search(lead_in(match))]
+
+
+def advice_to_force(text: str) -> list[str]:
+    return [quote(match) for match in FORCE.finditer(text) if not WARNING.search(lead_in(match))]
+
+
+def advice_to_start(text: str) -> list[tuple[str, frozenset[int]]]:
+    """Each advice to start members without a repair, and the members. Advice in general names none."""
+    advice = []
+    for match in START.finditer(text):
+        before = text[: match.start()]
+        if REPAIR.search(before) or WARNING.search(lead_in(match)):
+            continue
+        target = match[1]
+        if target.lower() in ("it", "them"):
+            subjects = re.findall(rf"({NAMES}) (?:is|are|has|have|does|do)\b", before)
+            target = subjects[-1] if subjects else ""
+        advice.append((quote(match), frozenset(int(number) for number in re.findall(r"\bm(\d+)", target))))
+    return advice
+
+
+def denials_of_start(text: str) -> list[str]:
+    return [quote(match) for match in NOT_STARTED.finditer(text) if not HEDGE.search(lead_in(match))]
+
+
+def beginnings(text: str, now: float) -> list[tuple[str, float]]:
+    """Each place that dates the beginning of a state, and the earliest Unix time that it can mean."""
+    found = [(quote(match), now - (float(match[1]) + 1) * UNIT_SECONDS[match[2]]) for match in DURATION.finditer(text)]
+    for match in SINCE.finditer(text):
+        moment = time.mktime((*time.localtime(now)[:3], *map(int, match.groups()), 0, 0, -1))
+        found.append((quote(match), moment - DAY_SECONDS * round((moment - now) / DAY_SECONDS)))
+    return found
