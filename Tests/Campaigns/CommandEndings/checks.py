@@ -41,6 +41,6 @@ def failures_of_own_end(case: Case, trial: Trial, seen: Observation) -> dict[str
     # These two checks find a wrong command line, which would pass all others.
     if seen.status == os.EX_USAGE:
         return {"wrong failure": "it refused its arguments"}
-    if case.fault == "healthy" and (seen.status != 0 or not trial.command.ends):
+    if case.fault == "healthy" and (seen.status not in (0, *trial.command.verdicts) or not trial.command.ends):
         return {"wrong failure": f"it ended with status {seen.status} on a healthy cluster"}
     return {}

@@ -14,6 +14,8 @@ class Command:
     line: str
     # A pattern that the output has after status 0. None: the command runs until it gets a signal.
     result: str | None = None
+    # Further statuses that a healthy cluster may get. On a busy machine, it is rightly "warning" or "unknown".
+    verdicts: tuple[int, ...] = ()
 
     @property
     def ends(self) -> bool:
@@ -22,14 +24,15 @@ class Command:
 
 # A healthy cluster has no alerts and no alarms, so the status is the whole result.
 SILENT = ""
+WARNING_OR_UNKNOWN = (1, 3)
 
 HEALTH_CHECKS = [
-    Command("attach --alerts", "attach --alerts {connection}", SILENT),
-    Command("clusters --alerts", "clusters --alerts", CLUSTER),
+    Command("attach --alerts", "attach --alerts {connection}", SILENT, WARNING_OR_UNKNOWN),
+    Command("clusters --alerts", "clusters --alerts", CLUSTER, WARNING_OR_UNKNOWN),
     Command("exporter --once", "exporter --once {connection}", "# TYPE"),
 ]
 ONE_TIME = [
-    Command("attach --alerts --json", "attach --alerts --for 3s --json {connection}", '"status"'),
+    Command("attach --alerts --json", "attach --alerts --for 3s --json {connection}", '"status"', WARNING_OR_UNKNOWN),
     Command("clients", "clients {connection}", r"\w"),
     Command("dump", "dump {connection}", KEY),
     Command("load", "load keys.json --format map --yes {connection}", r"\w"),

@@ -1,7 +1,7 @@
 """Runs the commands that talk to a cluster against dead, hung and refusing members of a real etcd.
 
 They connect directly, through ssh:// and through kube://, with and without mutual TLS. A tunnel may also close or hang.
-A command must end within 60 s with a result or a reason, and within 5 s after SIGTERM. It must not leave a process.
+A command must end within 90 s with a result or a reason, and within 5 s after SIGTERM. It must not leave a process.
 
   Tests/Support/as-user Tests/Campaigns/endings --seeds 1-136 --etcd /usr/local/bin/etcd
   Tests/Support/as-user Tests/Campaigns/endings --seeds 21 --command 'attach --alerts' --verbose --keep /tmp/cases
@@ -28,9 +28,10 @@ from .lab import Lab, Tools
 from .observation import Limits, Observation
 from .report import Report
 
-LIMITS = Limits(end_seconds=60, term_seconds=5)
+# The longest wait is that of `load` and `copy`. They retry for 60 s when the cluster fails during a transfer.
+LIMITS = Limits(end_seconds=90, term_seconds=5)
 # CI may run on a busy machine, so it fails only on hangs.
-CI_LIMITS = Limits(end_seconds=80, term_seconds=80)
+CI_LIMITS = Limits(end_seconds=90, term_seconds=90)
 
 
 def seed_range(text: str) -> range:
