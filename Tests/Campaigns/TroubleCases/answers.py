@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from itertools import takewhile
 from typing import Any
 
+from .words import NO_ANSWER
+
 # The exit status of `--alerts` is the index in this list.
 STATUSES = ["ok", "warning", "critical", "unknown"]
 # A warning or a critical alert; the outlet does not show which.
@@ -115,10 +117,10 @@ def from_console(screen: str) -> Answer:
     sentence = re.sub(r"^\W+", "", text)
     if sentence.startswith("Healthy."):
         status = "ok"
-    elif is_undecided(screen) or sentence.startswith(("No endpoint answers", "No answer")):
+    elif is_undecided(screen) or NO_ANSWER.match(sentence):
         status = "unknown"
     else:
-        status = SIGNS[text[0]]
+        status = SIGNS.get(text[0], "unknown")
     return from_sentence("console", status, sentence)
 
 

@@ -17,7 +17,7 @@ class Observer:
         self.cluster = cluster
         self.stopping = threading.Event()
         # Each list is written only by the thread of its member, and holds the changes in their order.
-        self.pids: list[list[int]] = [[member.pid] for member in cluster.members]
+        self.pids: list[list[int]] = [[self.pid(member)] for member in cluster.members]
         self.terms: list[list[int]] = [[] for _ in cluster.members]
         self.slowest_seconds = [0.0 for _ in cluster.members]
         for member in cluster.members:
@@ -27,7 +27,7 @@ class Observer:
         pids = self.pids[member.number]
         terms = self.terms[member.number]
         while not self.stopping.is_set() and not self.cluster.closing.is_set():
-            pid = member.pid
+            pid = self.pid(member)
             asked = time.monotonic()
             status = member.client.status(seconds=2)
             if self.stopping.is_set():
@@ -41,6 +41,10 @@ class Observer:
             if status and status.leader_id and [status.term] != terms[-1:]:
                 terms.append(status.term)
             self.stopping.wait(INTERVAL_SECONDS)
+
+    def pid(self, member: Member) -> int:
+        """A member that panics at each start is steadily down, even if a poll meets one of its short processes."""
+        return 0 if member.number in self.cluster.case.members_with("damaged") else member.pid
 
     def stop(self) -> None:
         self.stopping.set()

@@ -138,14 +138,21 @@ def check(report: Report, outage: Outage, cluster: Cluster) -> list[str]:
 
 
 def check_election(report: Report, outage: Outage) -> list[str]:
-    """The election that ends an outage must have its length. The report gives microseconds."""
+    """The election that ends an outage must have its length. The report gives microseconds.
+
+    No line dates a power loss, and an idle member logs nothing. So only the upper bound can have that length.
+    """
     window = (outage.starting - SLACK_SECONDS, outage.recovered + SLACK_SECONDS)
     elections = [election for election in report["elections"] if window[0] <= unix_time(election["at"]) <= window[1]]
     if not elections:
         return ["no election ends it"]
-    seconds = max(election.get("noLeaderAtLeast", 0) for election in elections) / 1e6
-    if seconds < outage.seconds - SLACK_SECONDS:
-        return [f"no leader for only {seconds:.1f} s"]
+    least = max(election.get("noLeaderAtLeast", 0) for election in elections) / 1e6
+    most = max(election.get("noLeaderAtMost", 0) for election in elections) / 1e6
+    stated = max(least, most) if outage.fault["kind"] == "power-loss" else least
+    if stated < outage.seconds - SLACK_SECONDS:
+        return [f"no leader for only {stated:.1f} s"]
+    if least > outage.recovered - outage.stopping + SLACK_SECONDS:
+        return [f"no leader for as much as {least:.1f} s"]
     return []
 
 

@@ -33,14 +33,13 @@ class Truth:
 
 def find_truth(cluster: Cluster, observer: Observer, judgement: Judgement) -> Truth:
     case = cluster.case
-    damaged = case.members_with("damaged")
-    running = frozenset(member.number for member in cluster.members if observer.stayed_up(member)) - damaged
+    running = frozenset(member.number for member in cluster.members if observer.stayed_up(member))
     is_steady = bool(case.faults) and not case.faults_of("crash-loop") and not observer.saw_elections
     return Truth(
         members=frozenset(range(case.size)),
         majority_works=2 * len(judgement.writing & running) > case.voters and not observer.saw_elections,
         running=running,
-        known_to_fail=frozenset(damaged & set(case.nodes)),
+        known_to_fail=frozenset(case.members_with("damaged") & set(case.nodes)),
         known_to_have_started=bool(case.nodes and case.faults_of("stranger")) and len(running) == case.size,
         broken_since=cluster.broken_since if is_steady else None,
     )
@@ -69,7 +68,8 @@ def about_starts(text: str, truth: Truth) -> Contradictions:
         if not named and truth.members - truth.running - truth.known_to_fail:
             continue
         members = named or truth.members
-        if running := members & truth.running:
+        running = members & truth.running
+        if running and not words.is_only_if_down(quote):
             yield quote, f"these run: {words.names(running)}"
         if failing := members & truth.known_to_fail:
             yield quote, f"the log of {words.names(failing)} shows that a start fails"

@@ -21,12 +21,17 @@ MEMBER_FAULTS = {
 
 # The wording of the outlets. The patterns are loose, so that a new phrase for the same statement is still checked.
 NAMES = r"m\d+(?:(?:,? and |,? or |, )m\d+)*"
+NO_ANSWER = re.compile(r"No (endpoint answers|member answers|answer)")
 NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority)|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
 # Before a statement in its sentence, these words make it a condition, a guess or one node's view.
 HEDGE = re.compile(rf"(?i)\b(if|unless|whether|may|might|perhaps|seen from)\b|{NAMES} (has|sees|reaches|finds) $")
+# The Overview labels each side of a partition.
+WORKING_SIDE = "can write · quorum"
+MINORITY_SIDE = "cannot write · no quorum"
 FORCE = re.compile(r"--force-new-cluster")
 WARNING = re.compile(r"(?i)\b(do not|don't|never)\b")
 START = re.compile(rf"(?i)(?<![-\w])start ({NAMES}|it|them|etcd|one of them|(the|a|that|its) (\w+ )?members?)\b")
+IF_DOWN = re.compile(r"(?i)\bif .* (is|are) (down|stopped)\b")
 NOT_STARTED = re.compile(r"\b(has not|has never|never) (yet )?(been )?started\b")
 # After such a step, a start is part of a repair.
 STEPS = "Stop|Restore|Rescue|Remove|Delete|Replace|Renew"
@@ -108,6 +113,8 @@ def quote(match: re.Match[str]) -> str:
 
 def quorum_denials(text: str) -> list[str]:
     """The places that state as a fact that the cluster has no quorum."""
+    if WORKING_SIDE in text:
+        text = text.replace(MINORITY_SIDE, "")
     return [quote(match) for match in NO_QUORUM.finditer(text) if not HEDGE.search(lead_in(match))]
 
 
@@ -128,6 +135,10 @@ def advice_to_start(text: str) -> list[tuple[str, frozenset[int]]]:
             target = subjects[-1] if subjects else ""
         advice.append((quote(match), frozenset(int(number) for number in re.findall(r"\bm(\d+)", target))))
     return advice
+
+
+def is_only_if_down(advice: str) -> bool:
+    return IF_DOWN.search(advice) is not None
 
 
 def denials_of_start(text: str) -> list[str]:
