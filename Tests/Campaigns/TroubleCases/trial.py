@@ -53,7 +53,11 @@ class Trial:
     def run(self) -> Result:
         members = self.cluster.members
         try:
-            return outage.run(self.cluster, self.programs) if self.case.faults_of("power-loss") else self.arrive_late()
+            if not self.case.faults_of("power-loss"):
+                return self.arrive_late()
+            # A starved member would need much longer to start than the outage lasts.
+            with sandbox.precedence():
+                return outage.run(self.cluster, self.programs)
         finally:
             for member in members:
                 member.save_log()

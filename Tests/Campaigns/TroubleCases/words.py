@@ -22,7 +22,7 @@ MEMBER_FAULTS = {
 # The wording of the outlets. The patterns are loose, so that a new phrase for the same statement is still checked.
 NAMES = r"m\d+(?:(?:,? and |,? or |, )m\d+)*"
 NO_ANSWER = re.compile(r"No (endpoint answers|member answers|answer)")
-NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority)|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
+NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority(?! agrees))|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
 # Before a statement in its sentence, these words make it a condition, a guess or one node's view.
 HEDGE = re.compile(rf"(?i)\b(if|unless|whether|may|might|perhaps|seen from)\b|{NAMES} (has|sees|reaches|finds) $")
 # The Overview labels each side of a partition.
