@@ -28,7 +28,11 @@ extension ClientConfiguration {
         return connected.flatMapThrowing { channel in
             do {
                 let pipeline = channel.pipeline.syncOperations
+                // A socket file, such as a tunnel's, is active already, so TLS writes at once. If that closes the
+                // channel, handlers that are added later never learn it.
+                let wasActive = channel.isActive
                 if let tls { try pipeline.addHandler(TLSHandler(tls, host: host)) }
+                guard channel.isActive || !wasActive else { throw ChannelError.eof }
                 try initialize(pipeline)
                 return channel
             } catch {

@@ -5,11 +5,11 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
-/// Long work of a command without a console, in the background, while the main thread waits for signals: ^C cancels it, and it may clean up. A second ^C
-/// does not wait for that.
+/// Long work of a command without a console, in the background, while the main thread waits for signals. ^C cancels
+/// it, and it may clean up. A second ^C, or `Completion.stopLimit`, ends the wait for that.
 package struct CommandTask {
     /// Taken before any thread exists.
-    let signals: SignalInbox
+    package let signals: SignalInbox
 
     package init(signals: SignalInbox) { self.signals = signals }
 
@@ -23,14 +23,17 @@ package struct CommandTask {
             flag.complete()
         }
         var ending: ProcessSignal?
-        while !flag.isComplete {
+        while !flag.isComplete, ending == nil {
             _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
-            for signal in signals.take() {
-                if signal == .stop { qd_stop_job() }
-                guard signal.asksToEnd else { continue }
-                if let ending { throw ExitCode(ending.status) }
-                ending = signal
-                task.cancel()
+            let arrived = signals.take()
+            if arrived.contains(.stop) { qd_stop_job() }
+            ending = arrived.first(where: \.asksToEnd)
+        }
+        if let ending {
+            task.cancel()
+            guard flag.wait(atMost: Completion.stopLimit, signals: signals) else {
+                let text = "stopped without waiting any longer: a write that was under way may have succeeded"
+                throw CommandFailure(description: text, status: ending.status)
             }
         }
         do { return try outcome.withLock { $0! }.get() } catch {

@@ -90,10 +90,10 @@ struct AlertsReport {
         var totals: [MemberID: StallTotals] = [:]
         let (cluster, signal) = watch(&timer, totals: &totals)
         let (health, silent) = (cluster.health(at: Clock.now()), session.silentEndpoints)
-        let flag = Completion.after { await session.stop() }
-        while !flag.isComplete {
-            _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
-            if signals.take().contains(where: \.asksToEnd) { throw ExitCode(130) }
+        // The result is printed first, so that it does not depend on a connection that hangs.
+        defer {
+            let stopped = Completion.after { await session.stop() }
+            if !stopped.wait(atMost: Completion.stopLimit, signals: signals) { session.abandon() }
         }
         if let signal { throw ExitCode(signal == .terminate ? 143 : 130) }
         let stalls: [String] = cluster.members.compactMap { totals[$0.id]?.summary(of: $0.name) }

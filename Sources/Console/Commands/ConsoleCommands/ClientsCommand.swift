@@ -30,8 +30,8 @@ package struct ClientsCommand: ParsableCommand {
     package init() {}
 
     package func run() throws {
-        let work = CommandTask(signals: SignalInbox.install())
         let reached = try cluster.reach()
+        let work = CommandTask(signals: SignalInbox.install())
         let client: EtcdClient
         do {
             client = try EtcdClient(configuration: reached.options.configurationForMembers())

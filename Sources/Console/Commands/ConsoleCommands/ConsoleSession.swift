@@ -23,8 +23,8 @@ struct ConsoleSession {
     let runner: any CommandRunner
     let cluster: ClusterState
 
-    /// How long the runner may take to end; after that its `abandon` must do.
-    private static let stopLimitNanoseconds: Int64 = 5_000_000_000
+    /// A playground also stops its nodes and services. After this time its `abandon` must do.
+    private static let playgroundStopLimit = Duration.seconds(5)
 
     /// Draws a frame that is never shown, on another thread. The first frame of a process takes 7 ms, nearly all of it for tables and type metadata that are
     /// made once, and a playground needs as long to prepare its nodes.
@@ -118,24 +118,15 @@ struct ConsoleSession {
 
     func finish(_ end: ConsoleEnd) throws { try finish(end, runner, EndingSessions()) }
 
-    /// Stops the runner that the console ended with, and waits for those of clusters that it had left; a second signal, or five seconds, end the wait.
+    /// Stops the runner that the console ended with, and waits for those of clusters that it had left.
+    /// A second signal, or the limit, ends the wait.
     private func finish(_ end: ConsoleEnd, _ runner: any CommandRunner, _ ending: EndingSessions) throws {
         let flag = Completion.after {
             await runner.stop()
             await ending.ended()
         }
-        let start = Clock.monotonicNanoseconds()
-        var descriptors = [signals.descriptor, flag.descriptor]
-        var isImpatient = false
-        while !flag.isComplete {
-            _ = qd_wait(&descriptors, 2, 100_000_000)
-            let asked = signals.take().contains(where: \.asksToEnd)
-            if asked || Clock.monotonicNanoseconds() - start > ConsoleSession.stopLimitNanoseconds {
-                isImpatient = true
-                break
-            }
-        }
-        if isImpatient {
+        let limit: Duration = cluster.kind == .playground ? Self.playgroundStopLimit : Completion.stopLimit
+        if !flag.wait(atMost: limit, signals: signals) {
             runner.abandon()
             ending.abandon()
         }

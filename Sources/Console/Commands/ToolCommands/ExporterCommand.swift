@@ -72,11 +72,9 @@ package struct ExporterCommand: ParsableCommand {
             throw CommandFailure(description: "\(error)")
         }
         let limit = Duration.nanoseconds(timeout.nanoseconds), once = once
+        defer { Completion.after { await collector.end() }.wait(atMost: .seconds(1), signals: work.signals) }
         try work.run {
-            if once {
-                StandardStream.output.write(await collector.onlyPage())
-                return await collector.end()
-            }
+            if once { return StandardStream.output.write(await collector.onlyPage()) }
             let server = try await HTTPListener.start(address, identity) { question in
                 guard question.path == "/metrics" else { return HTTPAnswer(question.path == "/" ? 200 : 404, "Metrics of \(cluster.name) are at /metrics\n") }
                 guard ["GET", "HEAD"].contains(question.method) else { return HTTPAnswer(405, "GET only\n") }
@@ -85,7 +83,6 @@ package struct ExporterCommand: ParsableCommand {
             Say.error("metrics of \(cluster.name) at \(identity == nil ? "http" : "https")://\(server.place)/metrics")
             if !server.isLoopback, identity?.clientAuthority == nil { Say.error("everybody who reaches this address may read them; --listen-client-ca changes that") }
             await server.serve()
-            await collector.end()
         }
     }
 

@@ -55,7 +55,7 @@ extension SnapshotCommand {
             } catch { throw CommandFailure(description: "\(error)") }
             // One endpoint may be a load balancer in front of two clusters.
             _ = try blocking { try await client.requireOneCluster() }
-            guard options.endpoints.count == 1 || cluster.isNamed else {
+            guard options.endpoints.count == 1 || cluster.isNamed || configuration.route != nil else {
                 let endpoints = options.endpoints.joined(separator: ", ")
                 let reason = "snapshot must be requested to one selected node, not multiple: \(endpoints)"
                 throw CommandFailure(description: reason, status: 64)

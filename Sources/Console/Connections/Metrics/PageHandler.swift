@@ -106,4 +106,6 @@ final class PageHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) { fail(error) }
     func channelInactive(context: ChannelHandlerContext) { fail(Closed()) }
+    /// A channel that never became active ends without `channelInactive`.
+    func handlerRemoved(context: ChannelHandlerContext) { fail(Closed()) }
 }

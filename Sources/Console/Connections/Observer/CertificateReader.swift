@@ -26,19 +26,22 @@ package struct PortCertificates: Hashable, Sendable {
 /// Reads a cluster's certificates: those in the client's files, and those that the members present.
 struct CertificateReader: Sendable {
     private static let timeout = TimeAmount.seconds(2)
+    /// Stands for the path of a certificate that a tunnel has read when it opened.
+    private static let fetched = "that was read from the node"
 
     private let configuration: ClientConfiguration
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
-    /// The client's certificate and its authority, as far as their files can be read. A bundle may keep an old
+    /// The client's certificate and its authority, as far as they can be read. A bundle may keep an old
     /// authority that signs nothing, so without a known use only the one that ends last counts.
     func ofFiles() -> [CertificateDates] {
-        let (trusted, file) = (Self.certificates(in: configuration.tls?.caFile), configuration.tls?.certificateFile)
-        let path = CertificatePath(Self.certificates(in: file), trusted: trusted)
+        let trusted = trusted
+        let file = configuration.tls?.certificateFile
+        let path = CertificatePath(Self.certificates(in: file, or: configuration.tls?.certificatePEM), trusted: trusted)
         let own = path.flatMap { ([$0.leaf] + $0.intermediates).min { $0.notAfter < $1.notAfter } }
         let authority = path?.authority ?? trusted.max { $0.notAfter < $1.notAfter }
-        return [authority.map(dates), own.map { Self.dates($0, "the client certificate \(file ?? "")") }]
+        return [authority.map(dates), own.map { Self.dates($0, "the client certificate \(file ?? Self.fetched)") }]
             .compactMap(\.self)
     }
 
@@ -51,7 +54,7 @@ struct CertificateReader: Sendable {
         } catch {
             return .noResponse(Silence(.noConnection, ClientConfiguration.reason(error)))
         }
-        guard let path = CertificatePath(presented, trusted: Self.certificates(in: configuration.tls?.caFile)) else {
+        guard let path = CertificatePath(presented, trusted: trusted) else {
             return .noResponse(Silence(.noConnection, "it presents no certificate that can be read"))
         }
         // A client ignores the copy of a root that a server sends along.
@@ -66,14 +69,19 @@ struct CertificateReader: Sendable {
                 allowsServer: path.mayBeUsed(by: .server), allowsClient: path.mayBeUsed(by: .client)))
     }
 
+    private var trusted: [X509Certificate] {
+        Self.certificates(in: configuration.tls?.caFile, or: configuration.tls?.caPEM)
+    }
+
     /// Empty: there is no such file now. The client itself reports that with its next connection.
-    private static func certificates(in path: String?) -> [X509Certificate] {
-        guard let path, let bytes = try? Data(contentsOf: URL(fileURLWithPath: path)) else { return [] }
+    private static func certificates(in path: String?, or text: String?) -> [X509Certificate] {
+        let stored: Data? = path.flatMap { try? Data(contentsOf: URL(fileURLWithPath: $0)) }
+        guard let bytes = stored ?? text.map({ Data($0.utf8) }) else { return [] }
         return (try? PEMFile(bytes).certificates()) ?? []
     }
 
     private func dates(ofAuthority certificate: X509Certificate) -> CertificateDates {
-        Self.dates(certificate, "the CA certificate \(configuration.tls?.caFile ?? "")")
+        Self.dates(certificate, "the CA certificate \(configuration.tls?.caFile ?? Self.fetched)")
     }
 
     private static func dates(_ certificate: X509Certificate, _ subject: String) -> CertificateDates {
@@ -95,13 +103,15 @@ struct CertificateReader: Sendable {
         connected.whenFailure(promise.fail)
         connected.whenSuccess { channel in
             let limit = channel.eventLoop.scheduleTask(in: Self.timeout) { channel.close(promise: nil) }
-            channel.closeFuture.whenComplete { _ in limit.cancel() }
+            channel.closeFuture.whenComplete { _ in
+                limit.cancel()
+                promise.succeed([])
+            }
         }
         return try await promise.futureResult.get()
     }
 
-    /// Keeps the server's certificates and closes the connection. Every path fulfils the promise, and only the first
-    /// result is used.
+    /// Keeps the server's certificates and closes the connection. Only the promise's first result is used.
     private final class ChainHandler: ChannelInboundHandler {
         typealias InboundIn = ByteBuffer
         private let promise: EventLoopPromise<[X509Certificate]>
@@ -119,8 +129,6 @@ struct CertificateReader: Sendable {
             if !takeChain(context) { promise.fail(error) }
             context.close(promise: nil)
         }
-
-        func channelInactive(context: ChannelHandlerContext) { promise.succeed([]) }
 
         private func takeChain(_ context: ChannelHandlerContext) -> Bool {
             let chain = (try? context.pipeline.syncOperations.handler(type: TLSHandler.self))?.peerChain ?? []

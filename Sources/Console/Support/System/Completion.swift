@@ -1,8 +1,12 @@
+import CQuarterdeckProcesses
 import QuarterdeckPlatform
 import Synchronization
 
 /// Something that happens once, and that a poll can wait for.
 package final class Completion: Sendable {
+    /// The time for closing connections at the end of a command. With it, SIGTERM ends a command within 5 s.
+    package static let stopLimit = Duration.seconds(3)
+
     private let state = Mutex(false)
     package let descriptor: Int32
     private let writingEnd: Int32
@@ -19,6 +23,18 @@ package final class Completion: Sendable {
     }
 
     package var isComplete: Bool { state.withLock { $0 } }
+
+    /// Blocks until it has happened, the time is over, or a signal asks this process to end.
+    /// - Returns: whether it has happened.
+    @discardableResult
+    package func wait(atMost limit: Duration, signals: SignalInbox) -> Bool {
+        let deadline = ContinuousClock.now + limit
+        while !isComplete, case let left = deadline - .now, left > .zero {
+            _ = qd_wait([descriptor, signals.descriptor], 2, Int64(left / .nanoseconds(1)))
+            if signals.take().contains(where: \.asksToEnd) { break }
+        }
+        return isComplete
+    }
 
     package func complete() {
         state.withLock { $0 = true }

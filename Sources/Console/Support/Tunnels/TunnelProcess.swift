@@ -33,6 +33,8 @@ final class TunnelProcess {
     var errors: Stream
     private var input: Int32
     private var hasEnded = false
+    /// A shell that ends the program if this process ends first, and the pipe whose end it waits for.
+    private var reaper: (pid: pid_t, input: Int32)?
 
     /// - Parameters:
     ///   - command: a program in PATH, and its arguments.
@@ -48,6 +50,29 @@ final class TunnelProcess {
         (input, output, errors) = (into, Stream(descriptor: out), Stream(descriptor: complaints))
         guard pid > 0 else { throw CommandFailure(description: "\(path): \(String(cString: strerror(-pid)).lowercased())") }
         for descriptor in [out, complaints] { _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK) }
+        startReaper()
+    }
+
+    /// The end of its input is not enough: ssh waits for connections that a hung member never closes, and kubectl does
+    /// not read its input.
+    private func startReaper() {
+        let script = #"read -r line || { kill -TERM -$0 || kill -TERM $0; kill -CONT $0; } 2>/dev/null"#
+        let words: [String] = ["/bin/sh", "-c", script, "\(pid)"]
+        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
+        defer { for argument in arguments { free(argument) } }
+        var into: Int32 = -1
+        var out: Int32 = -1
+        let shell = qd_start_child(&arguments, nil, &into, &out)
+        guard shell > 0 else { return }
+        close(out)
+        reaper = (shell, into)
+    }
+
+    private func stopReaper() {
+        guard let reaper = reaper.take() else { return }
+        kill(reaper.pid, SIGKILL)
+        waitpid(reaper.pid, nil, 0)
+        close(reaper.input)
     }
 
     deinit { end() }
@@ -74,6 +99,7 @@ final class TunnelProcess {
     func end() -> Int32 {
         guard !hasEnded else { return 0 }
         hasEnded = true
+        defer { stopReaper() }
         close(input)
         output.end()
         errors.end()

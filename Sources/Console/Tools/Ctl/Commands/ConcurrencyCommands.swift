@@ -16,7 +16,10 @@ enum ConcurrencyCommands {
                     let variables = [("ETCD_LOCK_KEY", lock.key), ("ETCD_LOCK_REV", Array("\(revision.rawValue)".utf8))]
                     // ^C reaches it as well; the lock is held until it ends.
                     do throws(ChildCommand.Fault) {
-                        try await ChildCommand.run(command, environment: invocation.environment, added: variables.map { (name: $0.0, value: $0.1) })
+                        let added = variables.map { (name: $0.0, value: $0.1) }
+                        try await invocation.stopped.withoutDeadline { () throws(ChildCommand.Fault) in
+                            try await ChildCommand.run(command, environment: invocation.environment, added: added)
+                        }
                     } catch {
                         throw Failure(code: error.status, error.text)
                     }

@@ -15,7 +15,9 @@ enum SnapshotCommands {
         run: { invocation in
             guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "snapshot save expects one argument") }
             let path = invocation.text(0), session = try await invocation.connect(acceptsOldState: true)
-            let isNamed: Bool = session.settings.isSet("context") && !invocation.flags.isSet("endpoints")
+            // A name or a tunnel stands for a whole cluster.
+            let isContext: Bool = session.settings.isSet("context") && !invocation.flags.isSet("endpoints")
+            let isNamed: Bool = isContext || session.client.configuration.route != nil
             guard session.endpoints.count == 1 || isNamed else {
                 throw Failure(.interrupted, "snapshot must be requested to one selected node, not multiple [\(session.endpoints.joined(separator: " "))]")
             }
