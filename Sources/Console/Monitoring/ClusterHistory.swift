@@ -40,6 +40,8 @@ package struct ClusterHistory: Sendable {
     private(set) var sizes: [(at: Moment, bytes: [MemberID: Int64])] = []
     /// The faults of a playground that are on.
     private(set) var faults: [Fault] = []
+    /// When a fault ended last. It explains the slow samples before that time.
+    private(set) var healedAt: Moment?
     /// The changes of the leader that the user has not caused: as seen here, and as the members count them.
     private(set) var elections: [LeaderChange] = []
     private(set) var reportedElections: [(at: Moment, member: MemberID, count: Int)] = []
@@ -59,7 +61,8 @@ package struct ClusterHistory: Sendable {
         case .faults(let active):
             // The end of a fault may cause an election too.
             if isUserAtWork(at: now) { actedAt = now }
-            faults = active.map(\.fault)
+            let before = exchange(&faults, with: active.map(\.fault))
+            if before.contains(where: { $0.kind != .client && !faults.contains($0) }) { healedAt = now }
         case .events(let events):
             if events.contains(where: \.isUserAction) { actedAt = now }
             for record in events.compactMap(\.election) { take(record, at: now) }

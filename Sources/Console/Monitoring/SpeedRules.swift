@@ -69,7 +69,9 @@ struct SpeedRules {
 
     /// - Parameter spansElections: an election does not change this metric.
     private func slots(_ keys: [LatencyKey], spansElections: Bool = false) -> [Slot] {
-        let start = spansElections ? nil : history.leaderlessAt.map { Second($0).later(by: Self.electionTail) }
+        // The present faults must not be used to explain samples from the time of other ones.
+        let changes = [spansElections ? nil : history.leaderlessAt, history.healedAt].compactMap(\.self)
+        let start = changes.max().map { Second($0).later(by: Self.electionTail) }
         let all = history.latency.slots(keys, Second(now).earlier(by: Self.maxAge)..<Second(now).next)
         return all.filter { $0.histogram.total > 0 && $0.firstSecond > start ?? .distantPast }
             .suffix(Self.sampleCounts.upperBound)

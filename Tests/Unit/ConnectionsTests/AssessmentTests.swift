@@ -185,6 +185,20 @@ import Testing
         #expect(script.reason == "A test commit takes 400 ms: this machine is busy.")
     }
 
+    @Test func theSamplesOfAHealedFaultDoNotBlameTheMachine() {
+        var script = Script(.playground)
+        let delay = Fault.wire(from: nil, to: nil, WireFault(delayMilliseconds: 80))
+        script.history.receive(
+            .faults([ActiveFault(id: 1, fault: delay, since: script.now, by: "you")]), at: script.now)
+        script.run(8, probes: [.confirmation: 200, .ownWrite: 400])
+        #expect(script.rules == [.slowPeers])
+        script.history.receive(.faults([]), at: script.now)
+        for _ in 0..<8 {
+            script.run(1, probes: [.confirmation: 1, .ownWrite: 2])
+            #expect(script.rules.isEmpty, "\(script.reason)")
+        }
+    }
+
     @Test func heavyReadsAreNamed() {
         var script = Script()
         script.run(3) { sample in
