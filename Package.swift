@@ -183,7 +183,7 @@ let console = [
     cModule("Console/Support/CResolver", links: ["resolv"]),
     module("Console/Support/KeyIndex", ["Base", "Algorithms"], settings: core + alwaysOptimized),
     module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "KeyIndex", "Ledger", "Algorithms"]),
-    module("Console/MemberLogs", ["Base", "Ledger", "Model", "Platform"]),
+    module("Console/MemberLogs", ["Base", "Ledger", "Model", "Platform", "Algorithms"]),
     module("Console/Monitoring", ["Base", "Client", "Ledger", "MemberLogs", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"]),
@@ -378,8 +378,8 @@ let suites = [
     tests(
         "ConnectionsTests",
         [
-            "Base", "Client", "Connections", "Model", "Monitoring", "Server", "Session", "TestServers", "Wire",
-            "NIOCore", "NIOHTTP1", "NIOPosix",
+            "Base", "Client", "Connections", "MemberLogs", "Model", "Monitoring", "Server", "Session", "TestServers",
+            "Wire", "NIOCore", "NIOHTTP1", "NIOPosix",
         ]),
     tests(
         "DeliveryTests",

@@ -8,7 +8,7 @@ import QuarterdeckTunnels
 
 /// The settings for a connection to a cluster, as the person entered them.
 package struct ConnectionOptions: Hashable, Sendable {
-    /// In the notation of `Endpoint`, or one `TunnelAddress`.
+    /// In the notation of `Endpoint`, or of `TunnelAddress`.
     package var endpoints: [String]
     package var user: String?
     package var password: String?
@@ -27,6 +27,8 @@ package struct ConnectionOptions: Hashable, Sendable {
     package var alertLevels: String?
     /// The console, `dump`, `load` and `copy` use only the keys that begin with it.
     package var prefix: Key?
+    /// The command that attaches to the member on this machine, in case the default endpoint fails.
+    var localCommand: String?
 
     package var keyGuard: KeyPrefixGuard? {
         prefix.map { KeyPrefixGuard($0, refusal: "only keys with the prefix \(Format.text($0)) may be used here") }
@@ -77,16 +79,8 @@ extension ConnectionOptions {
     /// takes signals: ^C ends it. Without a terminal, ssh fails instead.
     package func openTunnel() throws(CommandFailure) {
         guard let tunnel = try TunnelAddress.only(in: endpoints) else { return }
-        _ = try Tunnels.open(tunnel, givenToTunnel, asks: ConnectionOptions.mayAsk)
-    }
-
-    /// The members' logs that the tunnel reaches. Empty without a tunnel. Blocks until that is open.
-    /// - Parameter follows: false: the commands end after the last line.
-    package func logsBehindTunnel(follows: Bool) throws(CommandFailure) -> [LogSource] {
-        guard let tunnel = try TunnelAddress.only(in: endpoints) else { return [] }
-        return try Tunnels.open(tunnel, givenToTunnel, asks: ConnectionOptions.mayAsk).logs.map { log in
-            LogSource(givenName: log.member, place: .command(follows ? log.following : log.past))
-        }
+        let cluster = try Tunnels.open(tunnel, givenToTunnel, asks: ConnectionOptions.mayAsk)
+        for reason in cluster.failures { StandardStream.error.say("quarterdeck: \(reason). Using the other nodes") }
     }
 
     /// Whether there is a terminal in which ssh can ask the person something.
@@ -113,7 +107,9 @@ extension ConnectionOptions {
         return text.trimmedOfBlanks
     }
 
-    private var givenToTunnel: Tunnels.Given { Tunnels.Given(authority: certificateAuthority != nil || skipsVerification, certificate: certificate != nil) }
+    var givenToTunnel: Tunnels.Given {
+        Tunnels.Given(authority: certificateAuthority != nil || skipsVerification, certificate: certificate != nil)
+    }
 
     /// The person's own certificates replace those of the node.
     private func configuration(through cluster: TunnelledCluster) -> ClientConfiguration {

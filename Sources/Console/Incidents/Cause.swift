@@ -18,6 +18,7 @@ extension Cause {
         case .logged(_, .fatal), .logged(_, .removed): self = .processEnded
         // A port also closes in a shutdown with a hand-over.
         case .died where election.record.isHandOver == false: self = .processEnded
+        case .majorityLost where [.restart, .ended].contains(election.record.quote?.kind): self = .processEnded
         case .stopped: self = .plannedRestart
         case .transfer: self = .transfer
         default: return nil

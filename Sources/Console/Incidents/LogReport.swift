@@ -9,7 +9,17 @@ package struct LogReport {
         var summary: String
         var sections: [ReportDocument.Section]
         var elections: [ReportDocument.ElectionRow]
+        var absences: [Absence]
         var logs: [Log]
+    }
+
+    struct Absence: Encodable {
+        var member: String
+        /// The earliest and the latest possible time of its end.
+        var from: String
+        var fromAtLatest: String
+        var until: String?
+        var reason: String?
     }
 
     struct Log: Encodable {
@@ -26,14 +36,21 @@ package struct LogReport {
     private let logs: [LogCoverage]
     private let zone: ZoneRules
 
-    package init(_ digests: [LogDigest], zone: ZoneRules) {
-        past = LoggedPast(digests)
+    /// - Parameter names: of the members that have no log here.
+    package init(_ digests: [LogDigest], names: [MemberID: String] = [:], zone: ZoneRules) {
+        past = LoggedPast(digests, names: names)
         logs = digests.map(\.coverage).sorted { $0.name < $1.name }
         self.zone = zone
     }
 
     /// Whether any line is one of etcd.
     package var isUnderstood: Bool { logs.contains { $0.understoodCount > 0 } }
+
+    /// Whether an election names a member that has no log here.
+    package var hasUnnamedMembers: Bool {
+        let members = all.flatMap { $0.missingLogs + [$0.leader, $0.previous].compactMap(\.self) }
+        return members.contains { past.history.name(of: $0) == Format.hex($0) }
+    }
 
     private var all: [Election] { past.elections + [past.unfinished].compactMap(\.self) }
 
@@ -66,16 +83,30 @@ package struct LogReport {
             coverage.append("No election in these logs: \(terms)")
         }
         let sections = [
-            Report.Section("Elections", lines), Report.Section("Other lines about trouble", remarks),
-            Report.Section("Coverage", coverage),
+            Report.Section("Elections", lines), Report.Section("Absences", past.absences.map(line)),
+            Report.Section("Other lines about trouble", remarks), Report.Section("Coverage", coverage),
         ]
         return Report(title: "Elections in the logs", summary: summary, sections: sections)
+    }
+
+    private func line(about absence: LoggedAbsence) -> String {
+        let name = past.history.name(of: absence.member)
+        let time = Format.dayAndClock(absence.began.upperBound, zone: zone)
+        let length = absence.length.map { " was absent for \($0.text)" } ?? " ended, and its log shows no return"
+        let fact = name + length + (absence.until.map { ", until \(Format.clock($0, zone: zone))" } ?? "")
+        if let quote = absence.quote { return "\(time): \(fact). \(quote.sentence(by: name, zone: nil))" }
+        guard absence.began.lowerBound < absence.began.upperBound else {
+            return "\(time): \(fact). Its peers lost their connections to it, and it logged no reason."
+        }
+        let last = Format.dayAndClock(absence.began.lowerBound, zone: zone)
+        return "Before \(time): \(fact). It logged its last line at \(last), and no reason."
     }
 
     private var summary: String {
         guard isUnderstood else { return "No line is a record of etcd, so nothing is known about its elections." }
         let changes = past.elections.filter { $0.cause != .firstLeader }
-        let open = past.unfinished == nil ? "" : " They end without a leader."
+        let end = logs.count == 1 ? " The log of \(logs[0].name) ends" : " They end"
+        let open = past.unfinished == nil ? "" : "\(end) without a leader."
         if let last = changes.last {
             let count = Format.plural(Int64(changes.count), "change")
             return "The logs show \(count) of the leader. The last: \(last.causeText).\(open)"
@@ -92,7 +123,7 @@ package struct LogReport {
             return "Only \(Format.count(understood)) of \(Format.count(lines)) lines could be read as records of etcd. "
                 + "Those show no change of the leader.\(open)"
         }
-        guard past.otherRemarks.isEmpty, past.elections.count <= 1 else {
+        guard past.otherRemarks.isEmpty, past.absences.isEmpty, past.elections.count <= 1 else {
             return "The logs have signs of trouble, but not the steps of a change of the leader.\(open)"
         }
         return "The logs show no change of the leader in the time that they cover.\(open)"
@@ -122,6 +153,14 @@ package struct LogReport {
                 name: log.name, lines: log.lineCount, understood: log.understoodCount,
                 from: log.span.map { Format.iso($0.lowerBound) }, until: log.span.map { Format.iso($0.upperBound) })
         }
-        return Document(title: page.title, summary: page.summary, sections: page.sections, elections: rows, logs: read)
+        let absences = past.absences.map { absence in
+            Absence(
+                member: past.history.name(of: absence.member), from: Format.iso(absence.began.lowerBound),
+                fromAtLatest: Format.iso(absence.began.upperBound), until: absence.until.map(Format.iso),
+                reason: absence.quote?.text)
+        }
+        return Document(
+            title: page.title, summary: page.summary, sections: page.sections, elections: rows, absences: absences,
+            logs: read)
     }
 }

@@ -7,8 +7,8 @@ package enum ConsensusLog {
     static let keywords =
         [
             "new election", " became ", "MsgVote", "MsgPreVote", "MsgTimeoutNow", "leadership to", "raft.node: ",
-            "TCP streaming connection", "voters=(", "[peers: [",
-        ] + RemarkLog.keywords
+            "TCP streaming connection", "voters=(", "[peers: [", OwnConsensusLog.keyword,
+        ] + RemarkLog.keywords + FatalLine.keywords
 
     // Our own nodes use the same words.
     package static let logBehind = "log behind"
@@ -22,6 +22,7 @@ package enum ConsensusLog {
     static func entries(
         in message: String, fields: LogFields = [], writer: MemberID, origin: RaftEvent.Origin
     ) -> [LogEntry] {
+        if let own = OwnConsensusLog.entry(in: message, fields: fields, writer: writer, origin: origin) { return [own] }
         if message.hasPrefix("lost ") || message.hasPrefix("established ") {
             return connection(message, fields, writer: writer, origin: origin).map { [$0] } ?? []
         }

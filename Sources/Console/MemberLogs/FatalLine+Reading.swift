@@ -5,19 +5,66 @@ extension FatalLine {
     private static let lossPhrases = [
         "has already been bootstrapped", "Was the raft log corrupted, truncated, or lost",
     ]
+    /// The texts of etcd, its WAL and bbolt for files that they cannot use. A truncated database ends with SIGBUS.
+    private static let damagePhrases = [
+        "failed to recover v3 backend", "recovering backend from snapshot", "of the backend is missing",
+        "invalid database", "checksum error", "file size too small", "assertion failed: Page", "freepages: failed",
+        "invalid freelist page", "already freed", "invalid page type", "SIGBUS",
+        "crc mismatch", "wal: max entry size", "wal: file not found", "wal: snapshot not found",
+        "wal: snapshot mismatch", "wal: slice bounds", "failed to read WAL", "failed to repair WAL",
+        "illegal wireType", "wrong wireType", "illegal tag", "state.commit", "found data inconsistency",
+    ]
+    /// etcd ends after these lines, although they do not have the level "fatal".
+    private static let refusals = [
+        "flag provided but not defined", "flag needs an argument", "invalid value \"", "invalid boolean value",
+        "failed to verify flags", "error verifying flags", "[signal SIGBUS",
+    ]
+    private static let removal = "the member has been permanently removed"
 
-    /// nil: the line is not fatal, or is part of a stack trace.
+    /// Each line that this type reads has one of these, or one of `RemarkLog.keywords`.
+    static let keywords = refusals + RunLog.ready + [RunLog.loaded]
+
+    /// nil: the line does not show the end of the process, or is part of a stack trace.
     package init?(_ line: LogLine) {
-        guard line.level == .critical, !line.text.hasPrefix("goroutine ") else { return nil }
-        var shown = line.text
+        let text = line.text
+        if let end = SupervisorLine(text) {
+            self.init(text: text, cause: end.cause)
+            return
+        }
+        if text.hasPrefix(Self.removal) || text.hasPrefix("server error") && text.contains(Self.removal) {
+            self.init(text: Self.removal + " from the cluster", cause: .removed)
+            return
+        }
+        guard line.level == .critical && !line.isStackTrace || Self.refusals.contains(where: text.hasPrefix) else {
+            return nil
+        }
+        var shown = text
         if let start = shown.firstRange(of: "  stacktrace=")?.lowerBound {
             let end = shown[start...].firstRange(of: "  error=")?.lowerBound ?? shown.endIndex
             shown.removeSubrange(start..<end)
         }
-        let hasLostData = Self.lossPhrases.contains { line.text.contains($0) }
-        self.init(text: shown, cause: LogSign(line) == .diskFull ? .diskFull : hasLostData ? .dataLost : nil)
+        func has(_ phrases: [String]) -> Bool { phrases.contains { shown.contains($0) } }
+        let dataCause: Cause? = has(Self.lossPhrases) ? .dataLost : has(Self.damagePhrases) ? .dataDamaged : nil
+        let other: Cause? = has(["bind: cannot assign requested address"]) ? .addressGone : dataCause
+        self.init(text: shown, cause: LogSign(line) == .diskFull ? .diskFull : other)
     }
 
-    /// Whether the line shows a successful start, which makes earlier fatal lines obsolete.
-    package static func isCleared(by line: LogLine) -> Bool { line.text.hasPrefix("ready to serve client requests") }
+    /// Whether the supervisor wrote it. The member's own line says more.
+    package var isSupervisors: Bool { SupervisorLine(text) != nil }
+}
+
+extension LogLine {
+    package var isStackTrace: Bool { text.hasPrefix("goroutine ") }
+    /// The member has started successfully, which makes earlier fatal lines obsolete.
+    package var isReady: Bool { RunLog.ready.contains(where: text.hasPrefix) }
+    /// The member has loaded its data. It may wait for a quorum now.
+    package var hasLoaded: Bool { text.hasPrefix(RunLog.loaded) }
+    /// Each process logs it once, before it reads its data.
+    package var isStart: Bool { text.hasPrefix(RunLog.start) }
+    /// etcd repeats it every 7 s, until it has had a quorum.
+    package var isWaiting: Bool { text.hasPrefix("failed to publish local member") || text.hasPrefix("publish error") }
+    /// Whether it decides about the `FatalLine` of its member, or the number of its starts.
+    package var concernsEnding: Bool { isReady || hasLoaded || isStart || FatalLine(self) != nil }
+    /// The same for all that a live log shows about its member.
+    package var concernsState: Bool { concernsEnding || isWaiting || PeerError(self) != nil }
 }

@@ -1,3 +1,4 @@
+import Algorithms
 import Base
 import QuarterdeckModel
 
@@ -10,7 +11,14 @@ package struct LogDigester {
         package var digest: LogDigest
         /// The member's own name, if a line has it.
         package var loggedName: String?
+        package var runs = RunLog()
         var lastRecord: LogEnvelope?
+        /// The entries of each line, in the order of the input.
+        fileprivate var lines: [[LogEntry]] = []
+        /// The records before the present one, and the number of the next ones whose times are wanted. The last line of
+        /// a run is beside the next start, on either side.
+        fileprivate var recent: [LogEnvelope] = []
+        fileprivate var wantedTimes = 0
         /// Its name from a line that also has the member's ID.
         fileprivate var certainName: String?
         /// The events of lines without the member's ID. They count for the writer of the line before them.
@@ -30,6 +38,10 @@ package struct LogDigester {
     /// About 3,000 elections.
     static let eventLimit = 40_000
     private static let nameKeywords = ["{Name:", "starting an etcd server", "name = "]
+    /// More than the warnings with which a process begins.
+    private static let neighbourCount = 8
+    /// Enough for the lines of one crash and one start.
+    fileprivate static let endingLimit = 16
 
     private var parts: [Part] = []
     private var current = 0
@@ -69,13 +81,34 @@ package struct LogDigester {
         let bytes = Array(envelope.text.utf8)[...]
         let coverage = parts[current].digest.coverage
         let isInfo = !coverage.hasInfoLines && ["info", "I | ", "INFO"].contains(where: bytes.prefix(60).has)
+        let isStart = envelope.isRecord && RunLog.startKeywords.contains(where: bytes.has)
         let isNeeded =
-            coverage.span == nil || isInfo || coverage.member == nil && bytes.has("member")
+            coverage.span == nil || isInfo || isStart || coverage.member == nil && bytes.has("member")
             || ConsensusLog.keywords.contains(where: bytes.has) || Self.nameKeywords.contains(where: bytes.has)
         let isUnderstood = isNeeded && parse(envelope) || envelope.isRecord
         parts[current].digest.coverage.lineCount += 1
         if isUnderstood { parts[current].digest.coverage.understoodCount += 1 } else { lastOtherLine = text }
         if envelope.isRecord || envelope.at != nil { parts[current].lastRecord = isNeeded ? nil : envelope }
+        if envelope.isRecord { noteRun(envelope, isStart: isStart) }
+    }
+
+    private mutating func noteRun(_ record: LogEnvelope, isStart: Bool) {
+        func time(of record: LogEnvelope) -> Moment? {
+            var reader = SourceLineReader(name: "")
+            _ = reader.line(in: record, names: [:], now: nil)
+            return reader.newest
+        }
+        if isStart {
+            if let at = time(of: record) { parts[current].runs.addStart(at: at) }
+            for at in exchange(&parts[current].recent, with: []).compactMap(time) { parts[current].runs.add(at) }
+            parts[current].wantedTimes = Self.neighbourCount
+        } else if parts[current].wantedTimes > 0 {
+            parts[current].wantedTimes -= 1
+            if let at = time(of: record) { parts[current].runs.add(at) }
+        } else {
+            parts[current].recent.append(record)
+            if parts[current].recent.count > Self.neighbourCount { parts[current].recent.removeFirst() }
+        }
     }
 
     /// A line without a record and a label, as of a stack trace, belongs to the one before it.
@@ -123,6 +156,7 @@ package struct LogDigester {
         for place in parts.indices {
             current = place
             if let last = parts[place].lastRecord.take() { parse(last, hasEnded: true) }
+            parts[place].digest.entries = Array(Part.ordered(parts[place].lines).joined())
             let label: String = parts[place].label
             if parts.count(where: { $0.label == label }) > 1 { parts[place].loggedName = parts[place].certainName }
             if mixedLabels.contains(label) { parts[place].dropInferredEvents() }
@@ -132,6 +166,32 @@ package struct LogDigester {
 }
 
 extension LogDigester.Part {
+    /// Sorts by time, so that `journalctl -r` and joined files read like the log itself. A log whose clock was set back
+    /// keeps its order, which its terms show.
+    fileprivate static func ordered(_ lines: [[LogEntry]]) -> [[LogEntry]] {
+        func hasRisingTerms(_ lines: [[LogEntry]]) -> Bool {
+            let terms: [Term] = lines.compactMap { line in
+                if case .step(.roleChanged, let term) = line[0].content { term } else { nil }
+            }
+            return terms == terms.sorted()
+        }
+        let steps = lines.map { $0[0].at }.adjacentPairs()
+        // Lines with equal times keep the order in which they were written.
+        let written = steps.count(where: >) > steps.count(where: <) ? lines.reversed() : lines
+        // A line with whole seconds is dated up to a second after the next one.
+        if written.adjacentPairs().allSatisfy({ $0[0].at.since($1[0].at) < .seconds(1) }) { return written }
+        let sorted = written.sorted { $0[0].at < $1[0].at }
+        return hasRisingTerms(written) && !hasRisingTerms(sorted) ? written : sorted
+    }
+
+    private mutating func takeRun(_ line: LogLine, isRecord: Bool) {
+        if isRecord || line.level == .critical { runs.add(line.at) }
+        if line.isReady { runs.addReady(at: line.at) }
+        guard line.concernsEnding else { return }
+        digest.endings.insert(line, at: digest.endings.partitioningIndex { $0.at > line.at })
+        if digest.endings.count > LogDigester.endingLimit { digest.endings.removeFirst() }
+    }
+
     fileprivate mutating func dropInferredEvents() {
         digest.entries = digest.entries.filter { !inferredEvents.contains($0) }
         digest.coverage.problems.append(
@@ -147,10 +207,12 @@ extension LogDigester.Part {
         let id: String? = digest.coverage.member.map { String($0.rawValue, radix: 16) }
         let hasID: Bool = id.map(Array(envelope.text.utf8)[...].has) ?? false
         if !hasID { inferredEvents.formUnion(line.consensus) }
-        digest.entries += line.consensus
-        if digest.entries.count > LogDigester.eventLimit {
-            digest.entries.removeFirst(LogDigester.eventLimit / 4)
-            inferredEvents.formIntersection(digest.entries)
+        if isDated { takeRun(line, isRecord: envelope.isRecord) }
+        if !line.consensus.isEmpty { lines.append(line.consensus) }
+        if lines.count > LogDigester.eventLimit {
+            let oldest = lines.map { $0[0].at }.sorted()[LogDigester.eventLimit / 4]
+            lines = lines.filter { $0[0].at >= oldest }.suffix(LogDigester.eventLimit * 3 / 4)
+            inferredEvents.formIntersection(lines.joined())
             digest.coverage.problems = [
                 "only its last \(Format.count(LogDigester.eventLimit * 3 / 4)) lines about elections count"
             ]
@@ -160,7 +222,9 @@ extension LogDigester.Part {
         if voters.count >= digest.voters.count { digest.voters = voters }
         let text = envelope.text
         let label =
-            text.contains("published") ? "{Name:" : text.contains("starting an etcd") ? "\"name\":" : ": name = "
+            text.contains(RunLog.ownStart)
+            ? "\"member\":"
+            : text.contains("published") ? "{Name:" : text.contains("starting an etcd") ? "\"name\":" : ": name = "
         guard let start = text.firstRange(of: label)?.upperBound else { return }
         let name = text[start...].drop { $0 == " " || $0 == "\"" }.prefix { $0 != " " && $0 != "\"" }
         // All members of some clusters have etcd's default name.

@@ -6,6 +6,7 @@ enum RemarkLog {
     static let keywords = [
         "slow fdatasync", "sync duration of", "heartbeat on time", "signal", "removed member", "permanently removed",
         "stepped down", "higher term", "restarting ", "fatal", "panic", "C | ", "transfer finished",
+        SupervisorLine.keyword, "\"stopping\"",
     ]
     /// Shorter delays are frequent on a busy machine, and no follower's timer runs out in them.
     private static let leastStallMicroseconds: Int64 = 500_000
@@ -34,7 +35,7 @@ enum RemarkLog {
         var text = line.text
         let kind: LogRemark.Kind?
         if let fatal = FatalLine(line) {
-            kind = .fatal
+            kind = fatal.isSupervisors ? .ended : fatal.cause == .removed ? .removed : .fatal
             text = fatal.text
         } else if message.hasPrefix("slow fdatasync") || message.hasPrefix("sync duration of") {
             kind = stall(value("took") ?? word(after: "duration of ")).map { .slowDisk(microseconds: $0) }
@@ -44,8 +45,10 @@ enum RemarkLog {
         } else if message.hasPrefix("removed member") {
             kind = .removed
             subject = ConsensusLog.member(value("removed-remote-peer-id") ?? word(after: "removed member "))
+        } else if message == "serving" {
+            kind = value("new") == "false" ? .restart : nil
         } else {
-            kind = self.kind(of: message, error: value("error"), sign: LogSign(line))
+            kind = self.kind(of: message, sign: LogSign(line))
         }
         guard let kind, let subject, own != .none else { return nil }
         var origin = origin
@@ -54,11 +57,7 @@ enum RemarkLog {
         return LogEntry(.remark(remark), about: subject, origin: origin)
     }
 
-    private static func kind(of message: String, error: Substring?, sign: LogSign?) -> LogRemark.Kind? {
-        let removal = "the member has been permanently removed"
-        if message.hasPrefix(removal) || message == "server error" && error?.hasPrefix(removal) == true {
-            return .removed
-        }
+    private static func kind(of message: String, sign: LogSign?) -> LogRemark.Kind? {
         if sign == .stopSignal { return .stopSignal }
         if sign == .handOver || message == "leadership transfer finished" { return .handOver }
         if message.contains("stepped down to follower since quorum") { return .lostQuorum }

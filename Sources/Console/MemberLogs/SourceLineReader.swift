@@ -73,7 +73,8 @@ package struct SourceLineReader {
 
     static func writer(namedIn text: String) -> MemberID? {
         let bytes = Array(text.utf8)[...]
-        guard let label = ["local-member-id\":", "starting member "].first(where: bytes.has),
+        let labels = bytes.has(RunLog.ownStart) ? ["\"id\":"] : ["local-member-id\":", "starting member "]
+        guard let label = labels.first(where: bytes.has),
             let end = bytes.firstRange(of: label.utf8)?.upperBound
         else { return nil }
         let digits = bytes[end...].drop { $0 == 32 || $0 == 34 }.prefix { $0 != 32 && $0 != 34 }

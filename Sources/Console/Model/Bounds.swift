@@ -148,6 +148,7 @@ extension MemberState {
         result.quotaBytes = quotaBytes?.clamped(to: 0...Int64(Bounds.bytes.upperBound))
         result.clock = clock?.bounded
         result.fatalLine = fatalLine?.bounded
+        result.loggedTrouble = loggedTrouble?.bounded
         result.peers = peers?.map(\.bounded)
         result.presence = presence.bounded
         return result
@@ -179,6 +180,7 @@ extension ClusterState {
         result.compactRevision = compactRevision?.clamped(to: Bounds.revision)
         result.keyCount = keyCount.map(number)
         result.checks = checks?.bounded
+        result.survey = survey?.bounded
         result.metricAlerts = metricAlerts?.map(\.bounded)
         result.periodMilliseconds = periodMilliseconds.clamped(to: 1...86_400_000)
         switch connection {

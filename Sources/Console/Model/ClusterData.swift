@@ -97,6 +97,8 @@ public struct MemberState: Hashable, Codable, Sendable {
     public var peers: [PeerContact]?
     /// nil: its log is not followed or has no such line, or the member has run since.
     package var fatalLine: FatalLine?
+    /// nil: its log is not followed, or shows none.
+    package var loggedTrouble: LoggedTrouble?
     /// When it logged that it is shutting down. nil: it has not, or has started since.
     package var stopSignalAt: Moment?
     /// When its process last responded to a call without the disk, while Status did not. nil: Status has responded since.
@@ -108,7 +110,7 @@ public struct MemberState: Hashable, Codable, Sendable {
         case id, name, endpoint, role, presence = "health", term, commit, applied, lastIndex, dbSizeBytes
         case dbSizeInUseBytes, version, release, latencyMicroseconds, fsyncMicroseconds, startedAt, sampledAt, lag
         case isFsyncBound, hearsLeader, refusal, peerURLs, clientURLs, quotaBytes, isQuotaOnUsedBytes, errors, clock
-        case peers, fatalLine, stopSignalAt, liveAt, queuedAt
+        case peers, fatalLine, loggedTrouble, stopSignalAt, liveAt, queuedAt
     }
 
     package init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, presence: Presence = .starting) {
@@ -235,6 +237,10 @@ public struct ClusterState: Hashable, Codable, Sendable {
     package var checks: ClusterChecks?
     /// The problems that metrics over time show. nil: not assessed, as in a recording of an earlier version.
     package var metricAlerts: [Alert]?
+    /// nil: the console knows the cluster only by its endpoints.
+    package var survey: Survey?
+    /// nil: all members that respond are of one cluster.
+    package var split: ClusterSplit?
     /// The TLS settings of this console, for the etcdctl lines that it shows. nil: it does not use TLS.
     package var tls: ClientTLS?
     /// The user of this console, for the same lines. nil: it does not log in with a password.

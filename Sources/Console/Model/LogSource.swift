@@ -1,6 +1,7 @@
 import Algorithms
 
-/// The log of a node that this console did not start. People write `[NAME=]FILE`, `[NAME=]journald[:UNIT]` or `[NAME=]command:LINE`.
+/// The log of a node that this console did not start. People write `[NAME=]FILE`, `[NAME=]journald[:UNIT]`,
+/// `[NAME=]command:LINE`, or the address of a tunnel.
 public struct LogSource: Hashable, Sendable {
     public enum Place: Hashable, Sendable {
         /// A file with its rotated neighbours, or a folder of logs.
@@ -9,6 +10,8 @@ public struct LogSource: Hashable, Sendable {
         case journal(unit: String)
         /// A shell command that prints the log and keeps running.
         case command(String)
+        /// An address with `ssh://` or `kube://`. It stands for the logs of the members there.
+        case tunnel(String)
     }
 
     /// An error in the text that a person wrote.
@@ -20,6 +23,8 @@ public struct LogSource: Hashable, Sendable {
     /// The name that the person chose. nil: derived from `place`.
     public var givenName: String?
     public var place: Place
+    /// For a command that only follows: the shell command that prints the past of the log, and ends.
+    package var pastCommand: String?
 
     public init(givenName: String? = nil, place: Place) {
         self.givenName = givenName
@@ -37,8 +42,10 @@ public struct LogSource: Hashable, Sendable {
             if argument.contains(where: \.isWhitespace) || argument.hasPrefix("-") { throw Problem("\"\(argument)\" is not the name of a unit") }
             self.init(givenName: name, place: .journal(unit: argument.isEmpty ? "etcd" : argument))
         case "command":
-            if argument.isEmpty { throw Problem("the command is missing: command:ssh host journalctl -fu etcd -o json") }
+            if argument.isEmpty { throw Problem("the command is missing: command:docker logs -f etcd") }
             self.init(givenName: name, place: .command(argument))
+        case "ssh" where argument.hasPrefix("//"), "kube" where argument.hasPrefix("//"):
+            self.init(givenName: name, place: .tunnel(rest))
         default:
             if rest.isEmpty { throw Problem("a file, journald or command:LINE is missing") }
             if let first = rest.split(whereSeparator: \.isWhitespace).first, first.count < rest.count, !first.contains("/"), !first.hasPrefix("~") {
@@ -64,6 +71,7 @@ public struct LogSource: Hashable, Sendable {
     }
 
     package var isStandardInput: Bool { place == .file("-") }
+    package var isTunnel: Bool { if case .tunnel = place { true } else { false } }
 
     /// The mark of its lines.
     public var name: String {
@@ -71,6 +79,8 @@ public struct LogSource: Hashable, Sendable {
         switch place {
         case .journal(let unit): return unit.hasSuffix(".service") ? String(unit.dropLast(8)) : unit
         case .command, .file("-"): return "log"
+        case .tunnel(let address):
+            return String(address.prefix { $0 != "?" }.split { "/@".contains($0) }.last ?? "log")
         case .file(let path):
             // A container's log is called 0.log, in a folder with the container's name.
             let parts = path.split(separator: "/").suffix(2).map { part in part.lastIndex(of: ".").flatMap { $0 > part.startIndex ? part[..<$0] : nil } ?? part }
@@ -82,7 +92,7 @@ public struct LogSource: Hashable, Sendable {
     public var written: String {
         let text =
             switch place {
-            case .file(let path): path
+            case .file(let path), .tunnel(let path): path
             case .journal(let unit): "journald:" + unit
             case .command(let line): "command:" + line
             }

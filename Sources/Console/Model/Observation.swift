@@ -24,6 +24,8 @@ public struct RaftEvent: Hashable, Codable, Sendable {
         package var writtenAt: Moment
         package var hasWholeSeconds = false
         package var lacksZone = false
+        /// The log is that of our own engine, which also pushes its events to a console.
+        package var isOwnEngine = false
         /// The member that logged it, if that is not `node`.
         package var witness: MemberID?
         /// The leader that the line names as the previous one.

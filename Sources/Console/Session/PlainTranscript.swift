@@ -9,6 +9,7 @@ struct PlainTranscript {
     private var printed = PrintedEvents()
     private var summary = ""
     private var isConnected = true
+    private var lastWords: [String] = []
 
     mutating func lines(for event: DataEvent, at now: Moment) -> [Line] {
         knowledge.apply(.published(event), at: now)
@@ -29,7 +30,11 @@ struct PlainTranscript {
             case .refused(_, let reason): "the cluster does not accept the login: \(reason)"
             case .connecting, .connected: nil
             }
-        var lines = trouble != nil && isConnected ? [trouble, cluster.attachAdvice].compactMap(\.self) : []
+        var lines = isConnected ? [trouble].compactMap(\.self) : []
+        // A log arrives later than the first probe ends.
+        let words = trouble == nil ? [] : cluster.lastWords(at: now)
+        lines += words.filter { !lastWords.contains($0) }
+        lastWords = words
         isConnected = trouble == nil
         let line = PlainConsole.summary(cluster, at: now)
         if exchange(&summary, with: line) != line { lines.append(line) }

@@ -185,6 +185,7 @@ import Testing
         let noise = Array(repeating: #"{"level":"warn","msg":"apply request took too long"}"#, count: 5_000)
         try (lines + noise).joined(separator: "\n").write(toFile: path, atomically: false, encoding: .utf8)
         let found = await LogArchive.digests(of: [LogSource(place: .file(path))]).flatMap(\.entries)
+            .filter { $0.remark?.kind != .lastLine }
         let expected = Self.entries(lines)
         #expect(found.map(\.writer) == expected.map(\.writer))
         #expect(found.map(\.origin.writtenAt) == expected.map(\.origin.writtenAt))

@@ -51,6 +51,26 @@ struct SSHTunnelTests {
         }
     }
 
+    @Test func oneOfSeveralNodesIsEnough() async throws {
+        try await NodeLab.with(members: 3) { lab in
+            let nodes = ["gone", "cp1"].map { TunnelAddress.SSHNode(host: $0, manifest: lab.manifest) }
+            let cluster = try Tunnels.open(.nodes(nodes), Self.nothingGiven, asks: false)
+            #expect(cluster.failures.count == 1 && cluster.failures[0].hasPrefix("ssh to gone: "))
+            #expect(cluster.members.map(\.name) == ["n1", "n2", "n3"])
+            #expect(cluster.members.map(\.hasNode) == [true, false, false] && cluster.members[0].isStaticPod)
+            #expect(cluster.members[0].dataDirectory == lab.folder + "/n1")
+        }
+    }
+
+    @Test func theCommandForThisMachinesMemberHasItsCertificates() async throws {
+        try await NodeLab.with(hasSSH: false) { lab in
+            let pair = lab.folder + "/healthcheck-client"
+            let flags = "--cacert \(lab.authority.file) --cert \(pair).crt --key \(pair).key"
+            let command = LocalMember.attachCommand(manifest: lab.manifest)
+            #expect(command == "quarterdeck attach https://127.0.0.1:\(lab.ports[0]) \(flags)")
+        }
+    }
+
     /// The node is its own jump host here.
     @Test func aJumpHostOfTheUsersConfigurationIsUsed() async throws {
         try await NodeLab.with { lab in

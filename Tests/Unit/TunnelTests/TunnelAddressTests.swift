@@ -39,8 +39,12 @@ import Testing
                 == .kubernetes(.init(context: "admin@prod", namespace: "etcd", selector: "app=etcd,tier=db")))
     }
 
-    @Test func aTunnelStandsAlone() throws {
+    @Test func onlyNodesMayBeCombined() throws {
         #expect(try TunnelAddress.only(in: ["10.0.0.1:2379"]) == nil)
-        #expect(throws: CommandFailure.self) { try TunnelAddress.only(in: ["ssh://cp1", "ssh://cp2"]) }
+        let both = try TunnelAddress.only(in: ["ssh://cp1", "ssh://cp2"])
+        #expect(both == .nodes([.init(host: "cp1"), .init(host: "cp2")]))
+        for other in ["10.0.0.1:2379", "kube://prod"] {
+            #expect(throws: CommandFailure.self) { try TunnelAddress.only(in: ["ssh://cp1", other]) }
+        }
     }
 }

@@ -36,9 +36,13 @@ import Testing
                 basis: Basis(state == .stopping ? .log : .probe, isBeginningSeen: true), standing: state,
                 isReached: state == .follower)
         }
-        let steps: [String] = MemberVerdict.advice(for: [member(1, other), member(2, .down)])
-        #expect(steps.filter { $0.contains("Start") } == ["Start m2 again."])
-        #expect(steps.count { $0.contains("m1") } == 1)
+        let cluster = Self.cluster()
+        let advice = Advice(cluster, cluster.verdict(at: Moment(milliseconds: 0)))
+        let text: String = advice.text(for: [member(1, other), member(2, .down)])
+        let steps = text.split(separator: ". ")
+        #expect(steps.filter { $0.contains("Start") } == ["Start m2 again"])
+        // A member that responds needs no step.
+        #expect(steps.count { $0.contains("m1") } == (other == .follower ? 0 : 1))
     }
 
     @Test func theRepairStepsDoNotStartAMemberThatIsOnlySilent() {

@@ -145,6 +145,7 @@ struct AlertsReport {
         // Without a login, a cluster can be found broken, and cannot be found healthy.
         let isKnown = cluster.connection == .connected || cluster.isSeen && alerts.first?.severity == .critical
         var notes = health.problems.filter { isKnown && $0.severity == .note }.map { "\($0.cause) \($0.remedy)" }
+        if case .lost = cluster.connection { notes += cluster.lastWords(at: health.at) }
         notes += stalls
         let undecided = isKnown && alerts.isEmpty ? OneTimeCheck.unknowns(in: health, silentEndpoints: silent) : []
         let isUndecided = !undecided.isEmpty

@@ -22,8 +22,11 @@ package struct AttachCommand: ParsableCommand {
             """
     )
 
-    @Argument(help: "Endpoints, host:port; ssh://NODE or kube://CONTEXT for a tunnel; or the name of a cluster (see `quarterdeck clusters`). (default: --endpoints, ETCDCTL_ENDPOINTS, 127.0.0.1:2379)",
-              completion: Offers.clusters)
+    @Argument(
+        help: """
+            Endpoints, host:port; ssh://NODE, one or several, or kube://CONTEXT for a tunnel; or the name of a cluster \
+            (see `quarterdeck clusters`). (default: --endpoints, ETCDCTL_ENDPOINTS, 127.0.0.1:2379)
+            """, completion: Offers.clusters)
     var endpoint: [String] = []
     @OptionGroup var flags: ClusterFlags
     @Option(name: .customLong("metrics-endpoints"), help: ArgumentHelp(
@@ -63,7 +66,10 @@ package struct AttachCommand: ParsableCommand {
             do {
                 let (cluster, connection, signals, _, _) = try target()
                 // The logs of a cluster's file may need ssh, which a check from cron should not start unasked.
-                let opened = try OpenedCluster(cluster, connection, logs: try logs.over([]))
+                var sources = try Self.adding(connection, to: logs.over([]))
+                // The last lines have a member's fatal error. The whole past would cost each check megabytes.
+                for place in sources.indices { sources[place].pastCommand = nil }
+                let opened = try OpenedCluster(cluster, connection, logs: sources)
                 return try AlertsReport(opened: opened, signals: signals, flags: alerts).run()
             } catch let failure as CommandFailure {
                 // A monitor must not take this for a warning.
@@ -72,8 +78,7 @@ package struct AttachCommand: ParsableCommand {
         }
         let (cluster, connection, signals, settings, saved) = try target()
         let alerts = hooks.over(settings)
-        let named = try logs.over(saved)
-        let sources = named.isEmpty ? try connection.logsBehindTunnel(follows: true) : named
+        let sources = try Self.adding(connection, to: logs.over(saved))
         let folder = try recording.map(RecordingFolder.init(path:))
         let guest = folder == nil ? try Self.guest(cluster, connection, alerts: alerts, logs: sources) : nil
         let opened = try guest ?? OpenedCluster(cluster, connection, alerts: alerts, logs: sources, recording: folder)
@@ -81,6 +86,11 @@ package struct AttachCommand: ParsableCommand {
         try ConsoleSession(
             flags: console, signals: signals, mailbox: opened.mailbox, runner: opened.runner, cluster: opened.cluster
         ).run()
+    }
+
+    /// Adds the logs that the connection's tunnel reaches, for the members that have no other source.
+    private static func adding(_ connection: ConnectionOptions, to named: [LogSource]) throws -> [LogSource] {
+        try named + connection.logsBehindTunnel().filter { log in !named.contains { $0.name == log.name } }
     }
 
     /// A session with the keys for faults. nil: the endpoints are not those of a playground of this user.
@@ -105,6 +115,7 @@ package struct AttachCommand: ParsableCommand {
         if !endpoint.isEmpty, flags.cluster != nil {
             throw ValidationError("give the cluster either as an argument or with --cluster")
         }
+        try logs.openTunnels()
         let connection: ConnectionFlags = try flags.resolved()
         let words = endpoint.isEmpty ? connection.endpoints.map { [$0] } ?? [] : endpoint
         guard let (name, saved) = try ClusterNames().cluster(in: words) else {
@@ -116,7 +127,8 @@ package struct AttachCommand: ParsableCommand {
                 try tunnelled?.openTunnel()
             }
             let signals = SignalInbox.install()
-            let options = try tunnelled ?? connectionOptions(environment: environment)
+            var options = try tunnelled ?? connectionOptions(environment: environment)
+            if words.isEmpty, environment["ETCDCTL_ENDPOINTS"] == nil, !options.usesTLS { options.findLocalMember() }
             let name = ConnectionFlags.clusterName(options.endpoints)
             // A name that says "production" gets no second chance to be hit by accident.
             let standard: WriteMode = name.lowercased().hasPrefix("prod") ? .readOnly : .ask

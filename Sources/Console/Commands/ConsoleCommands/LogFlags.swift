@@ -1,4 +1,5 @@
 import ArgumentParser
+import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
@@ -9,8 +10,8 @@ struct LogFlags: ParsableArguments {
         name: .customLong("logs"),
         help: ArgumentHelp(
             """
-            Show a node's log in the Log view. Repeat for each node. The source is a file, a folder, journald:UNIT, or \
-            command:LINE such as 'n2=command:ssh host2 journalctl -fu etcd -n 200000 -o json'.
+            Show a node's log in the Log view. Repeat for each node. The source is a file, a folder, journald:UNIT, an \
+            address with ssh:// or kube://, or a command:LINE that follows a log.
             """,
             valueName: "[name=]source"))
     var sources: [String] = []
@@ -21,6 +22,11 @@ struct LogFlags: ParsableArguments {
         let given = try sources.map(Self.source)
         if given.contains(where: \.isStandardInput) { throw ValidationError("--logs: only report reads standard input") }
         return given
+    }
+
+    /// Opens the tunnels among the sources. ssh may ask the person something, so call it before signals are taken.
+    func openTunnels() throws {
+        for text in sources { try Self.source(text).open(asks: ConnectionOptions.mayAsk) }
     }
 
     /// A file gets its whole path.

@@ -54,6 +54,7 @@ package struct RecordCommand: ParsableCommand {
     }
 
     package func run() throws {
+        try logs.openTunnels()
         let cluster = try target.reach(), signals = SignalInbox.install()
         var options = cluster.options
         options.alertLevels = levels.text ?? options.alertLevels

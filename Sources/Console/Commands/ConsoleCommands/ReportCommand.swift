@@ -68,11 +68,15 @@ package struct ReportCommand: ParsableCommand {
     }
 
     private func reportOnLogs() throws {
-        let sources = try logs.flatMap { text in
-            guard ConnectionOptions.isTunnel(text) else { return [try LogFlags.source(text)] }
-            return try ConnectionOptions(endpoints: [text]).logsBehindTunnel(follows: false)
+        let given = try logs.map(LogFlags.source)
+        let sources = try given.flatMap { try $0.open(asks: ConnectionOptions.mayAsk) }
+        let digests = blocking { await LogArchive.digests(of: sources) }
+        var page = LogReport(digests, zone: Clock.timeZone)
+        // A log names the other members only by their IDs.
+        if page.hasUnnamedMembers, case .tunnel(let address) = given.first(where: \.isTunnel)?.place {
+            let names = ConnectionOptions(endpoints: [address]).memberNames()
+            page = LogReport(digests, names: names, zone: Clock.timeZone)
         }
-        let page = LogReport(blocking { await LogArchive.digests(of: sources) }, zone: Clock.timeZone)
         if json {
             try Say.json(page.document)
         } else if list, !page.lines.isEmpty {

@@ -8,7 +8,7 @@ import QuarterdeckYAML
 
 /// A cluster's file in the configuration: `clusters/NAME.yaml`. The entries have the names of etcdctl's flags. The file never contains a password.
 package struct ClusterFile: Hashable, Sendable {
-    /// In the notation of `Endpoint`, or one `TunnelAddress`.
+    /// In the notation of `Endpoint`, or of `TunnelAddress`.
     package var endpoints: [String]
     /// Paths of PEM files.
     package var certificateAuthority: String?

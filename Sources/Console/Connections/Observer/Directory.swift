@@ -44,6 +44,8 @@ struct Directory: Sendable {
     private(set) var lastEndpoints: [MemberID: Endpoint] = [:]
     /// The other members behind each given endpoint, and the time of that test.
     private(set) var balancers: [Endpoint: (others: [EndpointIdentity], at: Moment?)] = [:]
+    /// The endpoints of members that a node's settings name, and the cluster does not.
+    private(set) var unlisted: [Endpoint] = []
     private var latest: [Endpoint: EndpointStatus] = [:]
 
     init(given: [Endpoint]) {
@@ -111,6 +113,11 @@ struct Directory: Sendable {
         update()
     }
 
+    mutating func setUnlisted(_ endpoints: [Endpoint]) {
+        unlisted = endpoints
+        update()
+    }
+
     mutating func setOthers(_ others: [EndpointIdentity], behind endpoint: Endpoint, at now: Moment?) {
         balancers[endpoint] = (others, now)
         update()
@@ -156,7 +163,7 @@ struct Directory: Sendable {
                 wanted += [lastEndpoints[member.id]].compactMap(\.self) + member.endpoints
             }
         }
-        endpoints = wanted.distinct
+        endpoints = (wanted + unlisted).distinct
         latest = latest.filter { endpoints.contains($0.key) }
     }
 }

@@ -28,7 +28,8 @@ extension Observer {
     }
 
     mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
-        let isForeign = outcome.value.map { contact.identity.isForeign($0.header, at: endpoint) } ?? false
+        let header = outcome.value?.header
+        let isForeign = header.map { contact.identity.isForeign($0, at: endpoint) || isTwin($0, at: endpoint) } ?? false
         if let status = outcome.value, status.leader == status.header.memberID, mismatch == nil,
             !isForeign || directory.given.contains(endpoint)
         {
@@ -37,6 +38,7 @@ extension Observer {
         if outcome.silence?.cause != .unknown { contact.blocked.remove(endpoint) }
         directory.setStatus(outcome, at: endpoint, isForeign: isForeign, sentAt: schedule.sentAt(.status(endpoint)))
         reportEndpoint(at: endpoint)
+        reportExpectedMember(at: endpoint, outcome)
         updateConnection(hasResponse: directory[endpoint].map { $0.silence == nil } ?? false)
     }
 
@@ -185,6 +187,7 @@ extension Observer {
         setMembers(
             list.map { listed in
                 var member = KnownMember(listed)
+                if member.name.isEmpty { member.name = expectedName(of: member) ?? "" }
                 // A node registers its name only when it starts, and may advertise the address of a proxy.
                 guard let node = options.nodes.first(where: { $0.id == listed.id }) else { return member }
                 if !member.hasStarted { (member.peerURLs, member.clientURLs) = (node.peerURLs, node.clientURLs) }
@@ -197,6 +200,7 @@ extension Observer {
         guard !members.isEmpty, Set(members) != Set(directory.members) else { return }
         let wasListed = directory.isListed
         directory.setMembers(members)
+        if directory.isListed { directory.setUnlisted(unlistedMembers.map(\.endpoint)) }
         let rows = directory.members.map { member in
             let endpoint = directory.endpoint(of: member.id)?.shown ?? "no client URL"
             var row = ListedMember(id: member.id, name: member.name, endpoint: endpoint, isLearner: member.isLearner)

@@ -285,6 +285,8 @@ extension Observer {
         let result = evidence.check(members, verdict, isListed: directory.isListed, options, into: &checks)
         knowledge.cluster.checks = members.isEmpty ? ClusterChecks() : result
         rounds.isCalm = result.isDecided && result.failures.isEmpty && evidence.absent.isEmpty
+        knowledge.cluster.split = mismatch.map(ClusterSplit.init)
+        dropSilentGuesses()
         noticeRestore(result)
     }
 }

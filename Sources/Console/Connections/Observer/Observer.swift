@@ -122,6 +122,7 @@ package struct Observer: Sendable {
         (cluster.periodMilliseconds, cluster.checks) = (Polling.pollMilliseconds.normal, ClusterChecks())
         // A consumer that polls on demand reports each silent member, and has no connection to lose.
         if !options.polling.isContinuous { cluster.connection = .connected }
+        if options.nodes.isEmpty { cluster.survey = options.survey }
         self.options = options
         playground = (cluster, options.nodes)
         schedule = Schedule(at: now)
@@ -136,6 +137,7 @@ package struct Observer: Sendable {
         trouble = TroubleHistory(options.thresholds)
         evidence = RoundEvidence(at: now)
         if !options.nodes.isEmpty { setMembers(options.nodes) }
+        for reason in options.survey?.failures ?? [] { apply(.event(.note(reason, isBad: true))) }
     }
 
     var now: Moment { schedule.now }

@@ -13,17 +13,23 @@ extension Observer {
         package var ownsMembers = false
         /// The nodes of a playground, which are known before they respond.
         package var nodes: [KnownMember] = []
+        var survey: Survey?
+        /// The endpoints of the survey's members, by name.
+        var expectedEndpoints: [String: Endpoint] = [:]
         /// Whether endpoints without a scheme use TLS.
         var usesTLS = false
         var hasPassword = false
 
         package init(_ polling: Polling) { self.polling = polling }
 
-        /// - Throws: `CommandFailure` if the user's alert levels cannot be read.
+        /// - Throws: `CommandFailure` if the user's alert levels cannot be read, or a tunnel does not open.
         package init(_ polling: Polling, _ connection: ConnectionOptions) throws {
             (self.polling, metricsEndpoints, thresholds) = (
                 polling, connection.metricsEndpoints, try connection.thresholds()
             )
+            guard let found = try connection.survey() else { return }
+            survey = found.survey
+            expectedEndpoints = found.endpoints
         }
     }
 

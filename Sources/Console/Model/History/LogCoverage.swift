@@ -41,10 +41,12 @@ package struct LogCoverage: Hashable, Sendable {
 /// The lines about elections in the past of one member's log.
 package struct LogDigest: Sendable {
     package var coverage: LogCoverage
-    /// In the order of the log, by its own clock.
+    /// Oldest first, by the log's own clock.
     package var entries: [LogEntry] = []
     /// By its newest line about them. Empty: it has none.
     package var voters: [MemberID] = []
+    /// Its newest lines that decide whether the member has ended with an error.
+    package var endings: [LogLine] = []
 
     package init(_ coverage: LogCoverage) { self.coverage = coverage }
 }

@@ -35,7 +35,7 @@ package struct LogEntry: Hashable, Sendable {
         guard case .remark(var line) = content else { return nil }
         line.writer = writer
         if line.at != nil { line.at = at }
-        return Remark(node: node, at: at, line: line)
+        return Remark(node: node, at: at, line: line, hasWholeSeconds: origin.hasWholeSeconds)
     }
 }
 
@@ -45,6 +45,9 @@ public struct Remark: Hashable, Sendable {
     /// A line without a time has that of the line before it.
     package let at: Moment
     package let line: LogRemark
+    package var hasWholeSeconds = false
 
+    /// A log with whole seconds gives the line the latest possible time.
+    package var earliest: Moment { hasWholeSeconds ? at.earlier(by: .seconds(1)) : at }
     package var kind: LogRemark.Kind { line.kind }
 }

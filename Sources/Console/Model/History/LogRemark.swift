@@ -11,6 +11,10 @@ package struct LogRemark: Hashable, Codable, Sendable {
         case lostQuorum, higherTerm, handOver
         /// A start with the data of an earlier run.
         case restart
+        /// The supervisor's line about the end of the process.
+        case ended
+        /// The last line of a run that has served. It has no text.
+        case lastLine
 
         /// For how long the member was held up before it wrote the line. nil: it is not about a stall.
         package var stall: TimeSpan? {

@@ -1,12 +1,18 @@
-/// The log line with which a member's process ended.
+/// The log line with which a member's process ended: its own, or that of its supervisor.
 package struct FatalLine: Hashable, Codable, Sendable {
-    /// Causes that a restart alone does not repair.
-    package enum Cause: String, Hashable, Codable, Sendable { case diskFull, dataLost }
+    package enum Cause: String, Hashable, Codable, Sendable {
+        case diskFull, dataLost, dataDamaged, removed, outOfMemory
+        /// Its node does not have the address at which it should listen.
+        case addressGone
+        /// By a signal. Nothing shows that the next start would fail.
+        case killed
+    }
 
     /// Two rows of a wide screen.
     private static let limitColumns = 240
 
     package let text: String
+    /// nil: another error.
     package let cause: Cause?
 
     package init(text: String, cause: Cause?) {

@@ -56,6 +56,10 @@ package struct Problem: Hashable, Sendable {
     package var remedy: String
     /// It counts earlier occurrences, and the cluster may work at this moment.
     package var isRecurring: Bool = false
+    /// The sentences at the end of `cause` that quote the members' logs.
+    package var quotes: [String] = []
+    /// The command that shows more of it, which `remedy` has too.
+    package var furtherLook: String?
     /// A member has logged a fatal error. That is not a planned absence, so its alert comes sooner.
     package var needsRepair: Bool = false
 

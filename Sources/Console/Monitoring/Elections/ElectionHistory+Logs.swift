@@ -1,3 +1,4 @@
+import Algorithms
 import QuarterdeckModel
 
 // The evidence in the members' logs, and its gaps.
@@ -49,6 +50,7 @@ extension LogRemark {
     package func sentence(by name: String, zone: ZoneRules?) -> String {
         let time = zone.flatMap { zone in at.map { " at " + Format.clock($0, zone: zone) } } ?? ""
         guard kind != .restart else { return "\(name) logged no reason before its next start\(time)." }
-        return "\(name) logged\(time): \"\(text.replacing("  ", with: " "))\"."
+        let writer = kind == .ended ? "The supervisor of \(name)" : name
+        return "\(writer) logged\(time): \"\(text.replacing("  ", with: " ").trimmingSuffix { $0 == "." })\"."
     }
 }

@@ -89,7 +89,7 @@ struct ElectionStory {
             evidence.absences.contains {
                 $0.node == node && $0.state == .down && $0.since <= record.electedAt ?? .distantFuture
                     && $0.until ?? .distantFuture >= record.lostAt
-            }
+            } || hasLoggedEnd(node)
         }
         election.basis = basis
         let end = record.electedAt ?? span.upperBound
@@ -138,6 +138,11 @@ struct ElectionStory {
             Basis(source, isInferred: source == .probe, isBeginningSeen: isSeen)
         default: Basis(source, isInferred: true, isBeginningSeen: isSeen)
         }
+    }
+
+    private func hasLoggedEnd(_ node: MemberID) -> Bool {
+        evidence.remarks(after: span.lowerBound).prefix { $0.at <= span.upperBound }
+            .contains { $0.node == node && [.restart, .ended].contains($0.kind) }
     }
 
     /// A line that has a step of its own is not repeated. One from after the election does not prolong it.

@@ -30,6 +30,7 @@ struct LogMerger: Sendable {
         let writtenAt: Moment
         let term: Term?
         let kind: ObservedEvent.Kind?
+        let remark: LogRemark.Kind?
     }
 
     /// After a longer pause in a log, its clock may have been set.
@@ -57,7 +58,9 @@ struct LogMerger: Sendable {
             // The log may be that of another cluster.
             guard members.isEmpty || evidence.names.names[writer] != nil else { continue }
             let fresh = Self.currentHistory(lines).filter {
-                let line = Line(writer: writer, writtenAt: $0.origin.writtenAt, term: $0.event?.term, kind: $0.step)
+                let line = Line(
+                    writer: writer, writtenAt: $0.origin.writtenAt, term: $0.event?.term, kind: $0.step,
+                    remark: $0.remark?.kind)
                 return known.insert(line).inserted
             }
             runs += complete(fresh, of: writer, voters: evidence.voters.count)
@@ -89,6 +92,7 @@ struct LogMerger: Sendable {
             var line = line
             switch kind {
             case .roleChanged, .leaderChanged: log.term = term
+            case .steppedDown where line.origin.isOwnEngine: break
             case .steppedDown, .peerLost, .peerFound: line.content = .step(kind, log.term)
             case .transferStarted(writer): log.isSuccessor = true
             case .electionTimeout: if exchange(&log.isSuccessor, with: false) { return nil }

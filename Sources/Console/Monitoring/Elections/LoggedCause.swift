@@ -7,7 +7,7 @@ struct LoggedCause {
     /// The logs' clocks may differ by this much after `LogMerger` has aligned them.
     private static let clockSlack = TimeSpan.milliseconds(300)
     /// The followers' timers run for up to two election timeouts, and a leader needs as long to miss its quorum.
-    private static let timerLength = TimeSpan.milliseconds(2_500)
+    static let timerLength = TimeSpan.milliseconds(2_500)
     /// How far back the leader's last words may be, if its own election is not known.
     private static let lookBack = TimeSpan.seconds(60)
 
@@ -16,13 +16,18 @@ struct LoggedCause {
     private let endedAt: Moment
     /// About the leader, in order of time.
     private let remarks: [Remark]
+    /// The leader ended without a line. Its later fatal lines are those of starts that failed.
+    private let hasEndedSilently: Bool
 
-    init(_ term: TermEnd, endedAt: Moment) {
+    /// - Parameter absence: the leader's, if its log shows one.
+    init(_ term: TermEnd, endedAt: Moment, absence: LoggedAbsence?) {
+        hasEndedSilently = absence != nil && absence?.quote == nil
         self.term = term
         self.endedAt = endedAt
         let start =
             term.record.fromTerm == nil || term.start == .distantPast ? endedAt.earlier(by: Self.lookBack) : term.start
-        remarks = term.evidence.remarks(after: max(start, term.start)).filter { $0.node == term.leader }
+        remarks = term.evidence.remarks(after: max(start, term.start))
+            .filter { $0.node == term.leader && $0.kind != .lastLine }
     }
 
     /// Replaces a cause that only names the mechanism, and adds the line.
@@ -37,20 +42,21 @@ struct LoggedCause {
         record.quote = quote
         switch quote.kind {
         case .stopSignal: record.cause = .stopped(term.leader, by: nil)
-        case .restart: record.cause = .died(term.leader)
+        case .restart, .ended: record.cause = .died(term.leader)
         case .fatal, .removed, .slowDisk, .lateHeartbeats: record.cause = .logged(term.leader, quote.kind)
         case .lostQuorum:
             if case .majorityLost = record.cause { break }
             record.cause = .steppedDown(term.leader, ConsensusLog.noQuorum)
-        case .handOver, .higherTerm: break
+        case .handOver, .higherTerm, .lastLine: break
         }
     }
 
-    /// A leader that stops, fails or is removed says so before the others notice.
+    /// A leader that stops, fails or is removed says so before the others notice. Its supervisor does for a kill.
     private var ending: Remark? {
         let endings = remarks.filter { remark in
             guard remark.at <= endedAt.later(by: Self.clockSlack) else { return false }
-            return [.fatal, .stopSignal, .removed].contains(remark.kind)
+            if hasEndedSilently, remark.kind != .removed { return false }
+            return [.fatal, .stopSignal, .removed, .ended].contains(remark.kind)
         }
         // All members log a removal.
         return endings.first { $0.line.writer == term.leader && $0.kind == endings[0].kind } ?? endings.first

@@ -11,12 +11,16 @@ package struct LoggedPast: Sendable {
     package let elections: [Election]
     /// A member has lost its leader, and no log shows a new one.
     package let unfinished: Election?
-    /// The lines about trouble that no election quotes, oldest first.
+    /// Oldest first.
+    package let absences: [LoggedAbsence]
+    /// The lines about trouble that neither an election nor an absence quotes, oldest first.
     package private(set) var otherRemarks: [LogRemark] = []
 
-    package init(_ logs: [LogDigest]) {
+    /// - Parameter names: of the members that have no log here.
+    package init(_ logs: [LogDigest], names: [MemberID: String] = [:]) {
         var knowledge = ClusterKnowledge()
         let entries = knowledge.align(logs)
+        for (id, name) in names { knowledge.elections.evidence.addName(name, of: id) }
         var byTerm: [Term: Election] = [:]
         for portion in entries.chunks(ofCount: Self.portion) {
             knowledge.add(aligned: portion)
@@ -26,7 +30,9 @@ package struct LoggedPast: Sendable {
         elections = byTerm.values.sorted { $0.term < $1.term }
         // A step-down is a warning, and the election after it is not.
         unfinished = logs.contains(where: \.coverage.hasInfoLines) ? Self.unfinished(in: history.evidence) : nil
-        let quotes = Set((elections + [unfinished].compactMap(\.self)).compactMap(\.record.quote))
+        absences = Self.absences(in: entries)
+        let ofElections = (elections + [unfinished].compactMap(\.self)).compactMap(\.record.quote)
+        let quotes = Set(ofElections + absences.compactMap(\.quote))
         otherRemarks = entries.compactMap(\.remark)
             .filter { $0.line.writer == $0.node && !quotes.contains($0.line) && isNews($0) }.map(\.line)
     }
@@ -35,7 +41,12 @@ package struct LoggedPast: Sendable {
     private func isNews(_ remark: Remark) -> Bool {
         var near: Election? { elections.first { $0.end.since(remark.at).magnitude <= ElectionEvidence.seriesLength } }
         return switch remark.kind {
-        case .higherTerm: false
+        case .higherTerm, .lastLine: false
+        // A supervisor logs several lines about one end.
+        case .ended:
+            !absences.contains {
+                $0.member == remark.node && remark.at.since($0.began.upperBound).magnitude < .seconds(1)
+            }
         case .handOver: near == nil
         // Logs that begin with the restart of all members have no other sign of that outage.
         case .restart: near?.cause == .firstLeader
@@ -43,15 +54,52 @@ package struct LoggedPast: Sendable {
         }
     }
 
+    /// The peers of a process that ends lose their connections to it at once. That dates an end without a line, and
+    /// shows one that no start has followed.
+    private static func absences(in entries: [LogEntry]) -> [LoggedAbsence] {
+        let events = entries.compactMap(\.event)
+        let remarks = entries.compactMap(\.remark)
+        func loss(of member: MemberID, during span: ClosedRange<Moment>) -> Moment? {
+            let later = events[events.partitioningIndex { $0.at >= span.lowerBound }...]
+            let during = later.prefix { $0.at < span.upperBound }
+            let last = during.last { $0.kind == .peerLost(member) || $0.kind == .peerFound(member) }
+            return last?.kind == .peerLost(member) ? last?.at : nil
+        }
+        var all = LoggedAbsence.all(in: remarks)
+        for (place, absence) in all.enumerated() where absence.quote == nil {
+            if let at = loss(of: absence.member, during: absence.began) { all[place].began = at...at }
+        }
+        let own = remarks.filter { $0.line.writer == $0.node }
+        let newest = Dictionary(own.map { ($0.node, $0) }) { _, later in later }
+        for (member, last) in newest where last.kind == .lastLine {
+            guard !all.contains(where: { $0.member == member && $0.until == nil }),
+                let at = loss(of: member, during: last.at...Moment.distantFuture)
+            else { continue }
+            all.append(LoggedAbsence(member: member, began: at...at, until: nil, quote: nil))
+        }
+        return all.sorted { ($0.began.upperBound, $0.member) < ($1.began.upperBound, $1.member) }
+    }
+
     private static func unfinished(in evidence: ElectionEvidence) -> Election? {
-        let news = evidence.events.last { event in
+        let all = evidence.events.filter { event in
             switch event.kind {
             case .leaderChanged, .elected, .steppedDown, .transferStarted: true
             default: event.isCampaign
             }
         }
-        guard let news, let end = evidence.events.last?.at, !news.isVictory else { return nil }
-        if case .leaderChanged(let leader) = news.kind, leader != .none { return nil }
+        func hasLeader(_ news: RaftEvent) -> Bool {
+            if case .leaderChanged(let leader) = news.kind { leader != .none } else { news.isVictory }
+        }
+        guard let news = all.last, let end = evidence.events.last?.at, !hasLeader(news) else { return nil }
+        // One member that is cut off, or is of another cluster, campaigns while the others have a leader.
+        let newest = Dictionary(all.map { ($0.writer, $0) }) { _, later in later }
+        let ended = Set(LoggedAbsence.all(in: evidence.remarks).filter { $0.until == nil }.map(\.member))
+        let led = newest.filter { hasLeader($0.value) && !ended.contains($0.key) }
+        if led.count > 1, let leader = evidence.leaders.last, led[leader.id] != nil,
+            2 * led.count >= evidence.voters.count
+        {
+            return nil
+        }
         let record =
             evidence.record(of: nil, at: end)
             ?? ElectionRecord(previous: nil, fromTerm: nil, leader: nil, term: news.term, lostAt: news.at)

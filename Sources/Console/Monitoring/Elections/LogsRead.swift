@@ -36,8 +36,9 @@ package struct LogsRead: Hashable, Sendable {
             coverage[place].span.map({ line.at >= $0.upperBound }) ?? true
         else { return }
         coverage[place].lineCount += 1
-        coverage[place].include(line.at)
+        // A line without a record, such as the banner of ssh, may have the time of its arrival.
         guard line.part != "process" || !line.consensus.isEmpty else { return }
+        coverage[place].include(line.at)
         coverage[place].understoodCount += 1
         if line.level <= .info { coverage[place].hasInfoLines = true }
     }

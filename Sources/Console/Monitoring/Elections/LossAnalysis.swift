@@ -24,6 +24,8 @@ struct LossAnalysis {
     private let certainLoss: QuorumLoss?
     /// By the members that stopped responding here. A closed client port alone does not prove a loss.
     private let likelyLoss: QuorumLoss?
+    /// By the logs: the leader's absence that has ended its term, and then those of others at the same time.
+    private let absences: [LoggedAbsence]
 
     init(_ term: TermEnd) {
         let (polled, reported) = (PollAnalysis(term), EventAnalysis(term))
@@ -40,6 +42,24 @@ struct LossAnalysis {
         }
         certainLoss = loss(by: latest.later(by: Self.noticeDelay), trustsConsole: false)
         likelyLoss = loss(by: term.end.later(by: Self.noticeDelay), trustsConsole: true)
+        let logged = term.loggedAbsences
+        let own = logged.last {
+            $0.member == term.leader && $0.began.lowerBound <= latest
+                && $0.until ?? .distantFuture >= latest.earlier(by: ElectionEvidence.seriesLength)
+        }
+        let others = logged.filter { other in
+            guard let own, other.member != own.member else { return false }
+            return other.began.lowerBound < own.until ?? term.end
+                && other.until ?? .distantFuture > own.began.lowerBound
+                && other.until ?? .distantFuture >= latest.earlier(by: ElectionEvidence.seriesLength)
+        }
+        absences = own.map { [$0] + others } ?? []
+    }
+
+    /// The members that were absent together with the leader, if the others were too few to elect one.
+    private var absentMajority: [MemberID]? {
+        let members = Set(absences.map(\.member)).sorted()
+        return members.count > 1 && 2 * members.count >= term.evidence.voters.count ? members : nil
     }
 
     // MARK: The time
@@ -66,6 +86,19 @@ struct LossAnalysis {
         record.lostAt = min(signs.min() ?? .distantFuture, reported.deposedAt ?? .distantFuture).clamped(to: span)
         record.lostAfter = earliest.flatMap { $0 < record.lostAt ? $0 : nil }
         record.stalledAt = polled.stalledAt.flatMap { span.contains($0) ? $0 : nil }
+        dateByAbsences(&record, in: span)
+    }
+
+    /// Members that end together do not log each other's loss, so the first step of the election comes much later.
+    private func dateByAbsences(_ record: inout ElectionRecord, in span: ClosedRange<Moment>) {
+        guard let own = absences.first, own.quote != nil || absentMajority != nil || term.evidence.voters.count == 1,
+            own.began.upperBound >= record.lostAfter ?? .distantPast
+        else { return }
+        record.lostAt = min(record.lostAt, own.began.upperBound).clamped(to: span)
+        // A follower that had outlived the leader by an election timeout would have logged its campaign.
+        let others = absences.dropFirst().map { $0.began.lowerBound.earlier(by: LoggedCause.timerLength) }
+        let earliest = (others + [own.began.lowerBound, record.lostAfter ?? .distantPast]).max() ?? record.lostAt
+        record.lostAfter = min(earliest, record.lostAt).clamped(to: span)
     }
 
     private var measured: ClosedRange<Moment>? {
@@ -109,7 +142,8 @@ struct LossAnalysis {
         record.isHandOver = isHandOver(record)
         record.cause = record.isHandOver == true ? handOverCause : failureCause(record)
         let endedAt = min(reported.transfer?.at ?? .distantFuture, reported.deposedAt ?? record.lostAt)
-        LoggedCause(term, endedAt: endedAt).explain(&record)
+        LoggedCause(term, endedAt: endedAt, absence: absences.first).explain(&record)
+        if case .died = record.cause, let absentMajority { record.cause = .majorityLost(absentMajority) }
     }
 
     private func isHandOver(_ record: ElectionRecord) -> Bool? {

@@ -14,6 +14,8 @@ package enum ClusterEvidence: Sendable {
     /// A node of this console has refused Status, and reports its state without a login.
     case refusedConsensus(ConsensusReport, reason: String, sentAt: Moment)
     case noResponse(MissedProbe)
+    /// The result of a probe at the address of a member of the `Survey`.
+    case expected(name: String, Presence)
     /// A poll has timed out because this console has filled the link.
     case queued(MemberID)
     /// A member that has not responded to Status has responded to a call without its disk.

@@ -25,10 +25,10 @@ extension ClusterKnowledge {
             member.endpoint = new.endpoint
             member.peerURLs = new.urls?.peer ?? member.peerURLs
             member.clientURLs = new.urls?.client ?? member.clientURLs
-            member.fatalLine = fatalLines[member]
             if new.isLearner { member.role = .learner } else if member.role == .learner { member.role = .follower }
             return member
         }
+        showLoggedTrouble()
         elections.evidence.setMembers(cluster.members)
         // A member may have led before its name was known.
         if let new = listed.first(where: { $0.id == leadership.leader?.id }) { leadership.leader?.name = new.name }
@@ -40,6 +40,35 @@ extension ClusterKnowledge {
             if old?.role == .learner, member.role != .learner { note("\(member.name) is a voter now") }
         }
         for member in before where index(of: member.id) == nil { note("\(member.name) was removed from the cluster") }
+    }
+
+    /// Gives each member the trouble that its log shows. Without a list of members, a log stands for its member.
+    mutating func showLoggedTrouble() {
+        for (place, member) in cluster.members.enumerated() {
+            cluster.members[place].fatalLine = memberLogs.line(of: member.id, named: member.name, member.presence)
+            cluster.members[place].loggedTrouble = memberLogs.trouble(of: member.id, named: member.name)
+        }
+        for name in memberLogs.sources where cluster.members.isEmpty {
+            guard cluster.survey?.members.contains(where: { $0.name == name }) != true else { continue }
+            cluster.survey = cluster.survey ?? Survey()
+            cluster.survey?.members.append(ExpectedMember(name: name, endpoint: ""))
+        }
+        for (place, member) in (cluster.survey?.members ?? []).enumerated() {
+            let line = memberLogs.line(of: nil, named: member.name, member.presence)
+            let trouble = memberLogs.trouble(of: nil, named: member.name)
+            cluster.survey?.members[place].fatalLine = line
+            cluster.survey?.members[place].loggedTrouble = trouble
+        }
+    }
+
+    mutating func setPresence(_ new: Presence, ofExpected name: String) {
+        guard let place = cluster.survey?.members.firstIndex(where: { $0.name == name }) else { return }
+        if cluster.survey?.members[place].presence.state == new.state {
+            cluster.survey?.members[place].presence.reason = new.reason
+        } else {
+            cluster.survey?.members[place].presence = new
+            showLoggedTrouble()
+        }
     }
 
     // MARK: Probes
@@ -206,12 +235,13 @@ extension ClusterKnowledge {
         let name = member.name
         let reason = new.reason ?? ""
         if new == .up {
-            fatalLines.clear(member, at: now)
-            cluster.members[place].fatalLine = fatalLines[member]
+            memberLogs.clear(member, at: now)
+            cluster.members[place].fatalLine = memberLogs.line(of: id, named: name, new)
             elections.evidence.add(new, of: id, isWitnessed: true, at: now)
         }
         guard new.state != member.presence.state else { return cluster.members[place].presence.reason = new.reason }
         cluster.members[place].presence = new
+        cluster.members[place].fatalLine = memberLogs.line(of: id, named: name, new)
         let wasLeader = leadership.leader?.id == id && member.role == .leader
         var event: ClusterEvent.Kind?
         switch (member.presence.state, new.state) {
@@ -225,7 +255,8 @@ extension ClusterKnowledge {
         case (_, .answers):
             // The first start of a playground's node is not an event.
             let away = presences[id].downSince.take().map(now.since)
-            event = away.map { .memberUp(member: name, afterMilliseconds: $0.milliseconds) }
+            let isMeasured = presences.isHosted(id) || presences[id].isKnown
+            event = away.map { .memberUp(member: name, afterMilliseconds: isMeasured ? $0.milliseconds : nil) }
         case (.down, .unknown):
             presences[id].downSince = nil
             elections.evidence.doubtAbsence(of: id)

@@ -19,7 +19,7 @@ package struct ClusterKnowledge: Sendable {
     @Boxed var presences: PresenceTracker
     @Boxed var leadership = LeaderTracker()
     var journal: EventJournal
-    var fatalLines = FatalLines()
+    var memberLogs = LogTracker()
     @Boxed private var merger = LogMerger()
     /// The entries of the members' logs that the caller has not taken yet.
     private var aligned: [LogEntry] = []
@@ -59,6 +59,7 @@ package struct ClusterKnowledge: Sendable {
         case .refusal(let id, let reason, let hasLeader): refused(id, reason: reason, hasLeader: hasLeader, at: now)
         case .refusedConsensus(let report, let reason, let sentAt): refused(report, reason: reason, sentAt, at: now)
         case .noResponse(let probe): take(probe, at: now)
+        case .expected(let name, let presence): setPresence(presence, ofExpected: name)
         case .queued(let id): change(id) { $0.queuedAt = now }
         case .liveness(let id): change(id) { $0.liveAt = now }
         case .quorum(let sentAt): elections.evidence.addRead(during: min(sentAt, now)...now)
@@ -85,10 +86,8 @@ package struct ClusterKnowledge: Sendable {
             guard let outage = elections.add(news) else { return }
             journal.add(.note("no write succeeded for \(Format.span(outage.length))", isBad: true), at: outage.until)
         case .logs(let lines):
-            for line in lines { fatalLines.add(line, at: now) }
-            for (place, member) in cluster.members.enumerated() {
-                cluster.members[place].fatalLine = fatalLines[member]
-            }
+            for line in lines { memberLogs.add(line, at: now) }
+            showLoggedTrouble()
         case .consensus(let entries): take(entries, at: now)
         case .published(let event): follow(event, at: now)
         }
@@ -136,6 +135,7 @@ package struct ClusterKnowledge: Sendable {
         cluster.compactRevision = nil
         cluster.keyCount = nil
         cluster.alarms = []
+        cluster.split = nil
         // Their owner reports the processes of a playground's nodes.
         cluster.members = cluster.members.filter { presences.isHosted($0.id) }.map {
             MemberState(id: $0.id, name: $0.name, endpoint: $0.endpoint, presence: $0.presence)
@@ -153,6 +153,8 @@ package struct ClusterKnowledge: Sendable {
 
     /// Logs may be late or incomplete, so the members' roles still come from the polls.
     private mutating func take(_ lines: [LogEntry], at now: Moment) {
+        // Our own nodes push their steps.
+        let lines = lines.filter { !$0.origin.isOwnEngine }
         let entries = merger.merge(lines, members: cluster.members, evidence: elections.evidence, at: now)
         aligned += entries
         add(aligned: entries[...])

@@ -76,11 +76,7 @@ struct CheckProblems {
         }
         switch check.topic {
         case .clusters:
-            // Another cluster at a member's own address proves that the process there does not have the member's data.
-            let remedy =
-                check.members.isEmpty
-                ? "Give the endpoints of one cluster only."
-                : "Stop what runs at the address of \(names). If its data are lost, remove it and add it again."
+            let remedy = Advice(cluster, verdict).reunion(displaced: check.members.isEmpty ? nil : names)
             return problem(.critical, "Clients get the data of different clusters.", remedy: remedy)
         case .endpoints:
             return problem(.warning, remedy: "Correct the endpoints, or find out why the cluster has lost that member.")
@@ -116,7 +112,8 @@ struct CheckProblems {
         case .progress: return problem(.warning, remedy: "Look at its disk and its links.")
         case .links:
             let remedy = "Look at the network, the firewall and the peer certificates of \(names)."
-            return problem(.warning, "The next election may fail.", remedy: remedy)
+            let exact = Advice(cluster, verdict).linkRepair(of: check.members.compactMap { verdict[$0] })
+            return problem(.warning, "The next election may fail.", remedy: exact ?? remedy)
         case .restarts: return problem(.warning, remedy: "If that was not planned, read its log to see why it ends.")
         case .clientCertificates:
             let remedy = "Issue it again from an authority that the clients trust, with its address and serverAuth."

@@ -10,12 +10,20 @@ extension ClusterState {
 
     package func health(at now: Moment) -> Health { Health(self, verdict(at: now), at: now) }
 
-    /// The next step for a user who attached to an address where nothing listens. nil once a member is known.
+    /// The next step for a user whose first probes have all failed. nil once a member is known.
     package var attachAdvice: String? {
-        guard kind == .attached, members.isEmpty, case .lost(_, let reason) = connection,
-            reason.hasSuffix("connection refused")
-        else { return nil }
+        guard kind == .attached, members.isEmpty, case .lost(_, let reason) = connection else { return nil }
+        if let command = survey?.localCommand { return "This machine has settings of etcd. Run: \(command)" }
+        guard reason.hasSuffix("connection refused"), survey?.members.isEmpty != false else { return nil }
         return "Start etcd, attach to another HOST:PORT, or try quarterdeck playground."
+    }
+
+    /// For a cluster that does not respond: the fatal lines of its members, and the advice.
+    package func lastWords(at now: Moment) -> [String] {
+        let verdict = verdict(at: now)
+        guard let problem = problems(verdict, at: now).first, !problem.quotes.isEmpty || !verdict.expected.isEmpty
+        else { return [attachAdvice].compactMap(\.self) }
+        return (problem.cause.hasPrefix("No endpoint") ? problem.quotes : [problem.cause]) + [problem.remedy]
     }
 
     /// Entries that a member has still to apply. nil: not reported. Recordings of earlier versions have only the indices.
@@ -49,21 +57,17 @@ struct Inspection {
     let verdict: ClusterVerdict
     let now: Moment
 
+    var advice: Advice { Advice(cluster, verdict) }
+
     var problems: [Problem] {
-        if case .lost(let since, let reason) = cluster.connection {
-            if reason == ConnectionState.blocked { return [allBlocked(since: since)] }
-            let cause = "N\(ConnectionState.silence(reason).dropFirst())."
-            let remedy: String = cluster.attachAdvice ?? Self.remedy(forSilence: reason)
-            let problem = Problem(.unanswered, .critical, since: since, cause: cause, remedy: remedy)
-            return [addingFatalLines(to: problem)]
-        }
+        if case .lost(let since, let reason) = cluster.connection { return [unanswered(since: since, reason: reason)] }
         guard !cluster.members.isEmpty else { return [login].compactMap(\.self) }
         let quorum = quorumProblem
         var list = [quorum].compactMap(\.self) + alarms + [login].compactMap(\.self)
         // Without a quorum its line names those that are missing.
         if quorum?.kind != .noQuorum { list += verdict.members.compactMap { splitProblem($0) ?? awayProblem($0) } }
-        list = list.map { addingFatalLines(to: $0) }
-        list += [unseen].compactMap(\.self) + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
+        if quorum == nil || !verdict.isOneSided { list += [unseen].compactMap(\.self) }
+        list += strays + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
         list += (cluster.metricAlerts ?? []).map(Problem.init)
         list += cluster.members.compactMap(lag) + [releases, versions, clocks, history, rights].compactMap(\.self)
@@ -74,19 +78,50 @@ struct Inspection {
             .sortedBySeverity
     }
 
-    /// A member that fails a handshake runs. The reasons are the client library's, also in a recording.
-    private static func remedy(forSilence reason: String) -> String {
-        if reason == ConnectionState.onlyLearner { return "Give a voter's endpoint, or start the voters." }
-        if reason.contains("connection refused") { return "Start the members, or look at the network between here and them." }
-        guard reason.contains("TLS") else { return "Look at the members' processes, and at the network between here and them." }
-        if reason.contains("has run out") { return "Renew the expired certificates, and restart the members." }
-        if reason.contains("not valid yet") { return "Compare this machine's clock with the certificate's dates." }
-        if reason.contains("server's certificate") { return "Check --cacert, and the members' certificates." }
-        if reason.contains("certificate") { return "Check --cert and --key, and renew them if they have expired." }
-        return "Check the endpoints' scheme, the members' TLS settings, and the network between here and them."
+    private func unanswered(since: Moment, reason: String) -> Problem {
+        let away = advice.members.filter { !$0.isReached }
+        var problem = Problem(.unanswered, .critical, since: since, cause: "", remedy: Advice.blocked)
+        if reason == ConnectionState.blocked {
+            problem.cause = "\(blocked.isEmpty ? reason : blockedText): Status does not answer."
+            if away.contains(where: \.needsRepair) { problem.remedy = advice.text(for: away) }
+            return quoting(away, in: problem)
+        }
+        problem.cause = "N\(ConnectionState.silence(reason).dropFirst())."
+        let facts: [String] = [(MemberCondition.down, "is down", "are down"), (.noLeader, "waits", "wait")].compactMap {
+            state, one, several in
+            let group = verdict.expected.filter { $0.state == state }.map(\.name)
+            return group.isEmpty ? nil : "\(names(group)) \(group.count == 1 ? one : several)"
+        }
+        if !facts.isEmpty, cluster.attachAdvice == nil {
+            let end = verdict.expected.contains { $0.state == .noLeader } ? " for a quorum." : "."
+            problem.cause = "No member answers: " + facts.joined(separator: ", and ") + end
+        }
+        // Without a log or a closed port, the members' states add nothing to the reason.
+        if let step = cluster.attachAdvice {
+            problem.remedy = step
+        } else if reason == ConnectionState.onlyLearner {
+            problem.remedy = "Give a voter's endpoint, or start the voters."
+        } else if away.contains(where: { [.down, .noLeader].contains($0.state) || $0.fatalLine != nil }) {
+            problem.remedy = advice.text(for: away)
+        } else if reason.contains("connection refused") {
+            problem.remedy = "Read the members' logs, and look at the network between here and them."
+        } else {
+            let general = "Look at the members' processes, and at the network between here and them."
+            problem.remedy = advice.tlsRemedy(reason) ?? general
+        }
+        return quoting(away, in: problem)
     }
 
-    private static let blockedRemedy = "A hung disk or a defragmentation blocks a member. Check the storage before any restart."
+    /// Adds the logged lines of the members that a problem is about.
+    func quoting(_ members: [MemberVerdict], in problem: Problem) -> Problem {
+        var result = problem
+        let running = members.filter { $0.repair == .reconnect || $0.isReached }
+        result.quotes = members.compactMap(\.quote) + [advice.peerQuote(of: running)].compactMap(\.self)
+        result.furtherLook = advice.furtherLook(at: members)
+        result.cause = ([problem.cause] + result.quotes).joined(separator: " ")
+        result.needsRepair = members.contains(where: \.needsRepair)
+        return result
+    }
 
     private var blocked: [MemberVerdict] { verdict.members.filter { $0.state == .blocked } }
 
@@ -95,21 +130,6 @@ struct Inspection {
         guard blocked.count != 1 else { return "\(blocked[0].name) runs, but is blocked" }
         let who = blocked.count == cluster.members.count ? "All \(blocked.count) members" : names(blocked.map(\.name))
         return "\(who) run, but are blocked"
-    }
-
-    private func allBlocked(since: Moment) -> Problem {
-        let fact = blocked.isEmpty ? ConnectionState.blocked : blockedText
-        let problem = Problem(.unanswered, .critical, since: since, cause: "\(fact): Status does not answer.", remedy: Self.blockedRemedy)
-        return addingFatalLines(to: problem)
-    }
-
-    /// Only a member without a process can be started.
-    private func remedy(forMissing away: [MemberVerdict]) -> String {
-        if cluster.kind == .playground || !away.isEmpty && away.allSatisfy(\.canBeStarted) {
-            return "Start them again, or look at the network and the peer certificates."
-        }
-        let steps: [String] = MemberVerdict.advice(for: away)
-        return (steps + ["Check the network and the peer certificates."]).joined(separator: " ")
     }
 
     var login: Problem? {
@@ -136,32 +156,64 @@ struct Inspection {
 
     private var quorumProblem: Problem? {
         let facts = verdict.quorum.facts
+        if verdict.isOneSided, case .none(let witnesses) = verdict.leadership { return oneSided(witnesses) }
         if !facts.holds, !facts.isOpen, !facts.lacksOnlyLeader, facts.unreachable == 0, facts.voters > 0 {
             let away = verdict.members.filter { $0.isVoter && $0.isMissing }
             // The nodes of a playground that is starting are not missing.
             guard !away.isEmpty || !verdict.quorum.cuts.isEmpty else { return nil }
-            if !splitSides.isEmpty {
-                return Problem(
-                    .noQuorum, .critical, since: away.compactMap(\.since).max(),
-                    cause: "No quorum: the network is split, and no side has \(facts.needed) voters. "
-                        + "Every write waits.",
-                    remedy: "Repair the network between the sides.")
-            }
-            if !blocked.isEmpty {
-                let cause = "\(blockedText). The cluster has lost its quorum, and every write waits."
-                return Problem(.noQuorum, .critical, since: away.compactMap(\.since).max(), cause: cause, remedy: Self.blockedRemedy)
-            }
-            let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")
-            return Problem(
-                .noQuorum, .critical, since: away.compactMap(\.since).max(),
-                cause:
-                    "No quorum: \(facts.working) of \(facts.voters) voters \(facts.working == 1 ? "works" : "work"). \(facts.needed) \(facts.needed == 1 ? "is" : "are") needed: writes wait for \(missing).",
-                remedy: remedy(forMissing: away))
+            return quoting(away, in: noQuorum(away))
         }
         guard case .none(let witnesses) = verdict.leadership, !witnesses.isEmpty else { return nil }
-        return Problem(
-            .noLeader, .critical, cause: "No leader: \(names(witnesses)) \(witnesses.count == 1 ? "has" : "have") none. Writes and linearizable reads wait.",
-            remedy: blocked.isEmpty ? "A majority of the members has to run and to reach each other." : Self.blockedRemedy)
+        let leaderless = verdict.members.filter { $0.standing == .noLeader }
+        let general =
+            advice.linkRepair(of: leaderless) ?? "A majority of the members has to run and to reach each other."
+        let problem = Problem(
+            .noLeader, .critical,
+            cause: "No leader: \(names(witnesses)) \(witnesses.count == 1 ? "has" : "have") none. "
+                + "Writes and linearizable reads wait.",
+            remedy: blocked.isEmpty ? general : advice.text(for: blocked))
+        return quoting(leaderless, in: problem)
+    }
+
+    private func noQuorum(_ away: [MemberVerdict]) -> Problem {
+        let facts = verdict.quorum.facts
+        var problem = Problem(.noQuorum, .critical, since: away.compactMap(\.since).max(), cause: "", remedy: "")
+        if !splitSides.isEmpty {
+            let fact = "the network is split, and no side has \(facts.needed) voters"
+            problem.cause = "No quorum: \(fact). Every write waits."
+            problem.remedy = "Repair the network between the sides."
+            return problem
+        }
+        let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")
+        problem.cause =
+            blocked.isEmpty
+            ? "No quorum: \(facts.working) of \(facts.voters) voters \(facts.working == 1 ? "works" : "work"). "
+                + "\(facts.needed) \(facts.needed == 1 ? "is" : "are") needed: writes wait for \(missing)."
+            : "\(blockedText). The cluster has lost its quorum, and every write waits."
+        let steps = advice.text(for: away + blocked.filter { !away.contains($0) })
+        let mayBeLinks = away.allSatisfy { [.findMachine, .inspect].contains($0.repair) }
+        let links = advice.linkRepair(of: verdict.members) ?? "Check the network and the peer certificates."
+        problem.remedy = (mayBeLinks ? [steps, links] : [steps]).filter { !$0.isEmpty }.joined(separator: " ")
+        return problem
+    }
+
+    /// The members here see the same when they lose their network as when their peers fail.
+    private func oneSided(_ witnesses: [String]) -> Problem {
+        let hidden = verdict.members.filter { $0.isVoter && $0.isSeenOnlyFromPeers }
+        let here = names(witnesses)
+        let isOne = witnesses.count == 1
+        let others = names(hidden.map(\.name))
+        let reach =
+            cluster.members.allSatisfy { verdict[$0.id]?.isSeenOnlyFromPeers != true || $0.presence.state == .down }
+            ? "\(others) refuse \(isOne ? "its" : "their") connections"
+            : "\(isOne ? "does" : "do") not reach \(others)"
+        var problem = Problem(
+            .noLeader, .critical, subject: here, since: hidden.compactMap(\.since).max(),
+            cause: "\(here) \(isOne ? "has" : "have") no leader, and \(reach). "
+                + "That is the view from \(here): the others may work.",
+            remedy: advice.secondView)
+        problem.furtherLook = advice.furtherLook(at: hidden)
+        return problem
     }
 
     private var alarms: [Problem] {
@@ -180,7 +232,7 @@ struct Inspection {
                 }
                 return Problem(
                     .corrupt, .critical, subject: subject, cause: "Every write is refused. The data of \(who) differ from the others' (CORRUPT).",
-                    remedy: "Find out which member differs, and replace it.")
+                    remedy: "Compare the members' hashes to confirm which one differs, and replace that one.")
             case "NOSPACE":
                 let quota = owners.lazy.compactMap(\.quotaBytes).first.map { " of \(Format.bytes(Int($0)))" } ?? ""
                 return Problem(
@@ -192,33 +244,6 @@ struct Inspection {
     }
 
     // MARK: Members that the cluster lacks
-
-    /// Quotes the fatal log lines of the members that a problem is about, and corrects its advice.
-    private func addingFatalLines(to problem: Problem) -> Problem {
-        var away = cluster.members.filter { !$0.isUp && verdict[$0.id]?.works != true }
-        var hasQuorum = false
-        switch problem.kind {
-        case .down(let id):
-            away.removeAll { $0.id != id }
-            hasQuorum = verdict.quorum.facts.holds
-        case .noQuorum, .unanswered: break
-        default: return problem
-        }
-        var result = problem
-        var remedies: [String] = []
-        for member in away {
-            guard let line = member.fatalLine else { continue }
-            result.cause += " \(member.name) logged: \"\(line.text)\"."
-            let general = "Fix the error that \(member.name) logged, then start it again."
-            remedies.append(member.fatalRemedy(hasQuorum: hasQuorum) ?? general)
-        }
-        guard !remedies.isEmpty else { return problem }
-        let others = away.filter { $0.fatalLine == nil && verdict[$0.id]?.canBeStarted == true }.map(\.name)
-        if !others.isEmpty { remedies.append("Start \(names(others)) again.") }
-        result.remedy = remedies.joined(separator: " ")
-        result.needsRepair = true
-        return result
-    }
 
     /// A silent member of an attached cluster may also have a hung disk, so only our own faults prove a partition.
     private var splitSides: [[MemberID]] { cluster.kind == .attached ? [] : verdict.sides(in: cluster) }
@@ -237,45 +262,35 @@ struct Inspection {
     }
 
     private func awayProblem(_ member: MemberVerdict) -> Problem? {
-        // The outlook tries the loss of each voter, so it is computed only for a member that is away.
-        var outlook: String { member.isVoter ? ". \(self.outlook)" : "." }
-        let span = member.since.map { " for \(age($0))" } ?? "", reason = member.reason ?? "no reason is known"
         guard member.isMissing else { return nil }
+        let name = member.name
+        let span = member.span(at: now)
+        // A tunnel explains a refusal in brackets of its own.
+        let reason = member.reason?.replacing(" (", with: ": ").replacing(")", with: "") ?? "no reason is known"
+        var problem = Problem(
+            .down(member.id), .warning, subject: name, since: member.since, cause: "",
+            remedy: advice.text(for: [member]))
         switch member.state {
         case .stopping:
-            let fact = !member.basis.isInferred ? "is shutting down" : "seems to be shutting down (it refuses clients, and is connected to its peers)"
-            return Problem(
-                .down(member.id), .warning, subject: member.name, since: member.since, cause: "\(member.name) \(fact)\(outlook)",
-                remedy: "etcd takes up to 15 s to end.")
-        case .blocked:
-            return Problem(
-                .down(member.id), .warning, subject: member.name, since: member.since,
-                cause: "\(member.name) runs, but has been blocked\(span)\(outlook)", remedy: Self.blockedRemedy)
+            let guess = "seems to be shutting down (it refuses clients, and is connected to its peers)"
+            problem.cause = "\(name) \(member.basis.isInferred ? guess : "is shutting down")"
+        case .blocked: problem.cause = "\(name) runs, but has been blocked\(span)"
         case .down, .hung:
             let silence = span.isEmpty ? "does not answer" : "has not answered\(span)"
-            let down = "\(member.name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
-            let cause = member.hasEnded ? down : member.report.map { "\(member.name) \(silence), and \($0)" } ?? down
-            let remedy =
-                member.hasEnded
-                ? "Start it again. If it does not start, its log says why."
-                : "Look at its process and its disk, and at the network and firewall in front of it."
-            return Problem(
-                .down(member.id), .warning, subject: member.name, since: member.since, cause: cause + outlook,
-                remedy: remedy)
-        case .paused:
-            return Problem(
-                .down(member.id), .warning, subject: member.name, since: member.since, cause: "\(member.name) \(span.isEmpty ? "is" : "has been") paused\(span)\(outlook)",
-                remedy: "Resume it.")
+            // A firewall between two nodes may refuse connections too.
+            let node = cluster.survey?.members.first(where: \.hasNode)?.name ?? "this node"
+            let scope = member.isSeenOnlyFromPeers ? "Seen from \(node), " : ""
+            let down = "\(scope)\(name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
+            problem.cause = member.hasEnded ? down : member.report.map { "\(name) \(silence), and \($0)" } ?? down
+        case .paused: problem.cause = "\(name) \(span.isEmpty ? "is" : "has been") paused\(span)"
         default:
-            // A member whose disk hangs, or that gets no processor time, sends nothing either.
-            let remedy =
-                cluster.kind == .attached
-                ? "The cause may be the network, its disk or its processor."
-                : "Look at the network between \(member.name) and the other members."
-            return Problem(
-                .cutOff(member.id), .critical, subject: member.name, since: member.since,
-                cause: "\(member.name) is isolated from the others (\(member.report ?? reason))\(outlook)", remedy: remedy)
+            problem.kind = .cutOff(member.id)
+            problem.severity = .critical
+            problem.cause = "\(name) is isolated from the others (\(member.report ?? reason))"
         }
+        // The outlook tries the loss of each voter, so it is computed only for a member that is away.
+        problem.cause += member.isVoter ? ". \(outlook)" : "."
+        return quoting([member], in: problem)
     }
 
     private var unseen: Problem? {
@@ -284,7 +299,7 @@ struct Inspection {
         if members.allSatisfy({ $0.state == .blocked }) {
             return Problem(
                 .unseen, .warning, subject: names(members.map(\.name)), since: first.since,
-                cause: "\(blockedText): Status does not answer.", remedy: Self.blockedRemedy)
+                cause: "\(blockedText): Status does not answer.", remedy: advice.text(for: members))
         }
         let meaning =
             switch verdict.leadership {
@@ -292,10 +307,12 @@ struct Inspection {
             case .none: "They may run or not."
             case .unknown: "Whether a majority works is not known."
             }
-        return Problem(
+        let failed = members.filter(\.needsRepair)
+        let problem = Problem(
             .unseen, first.isUnseen ? .warning : .note, subject: names(members.map(\.name)), since: first.since,
             cause: "\(names(members.map(\.name))) cannot be reached from here (\(first.reason ?? "no answer")). \(meaning)",
-            remedy: "Look at them from a machine that reaches them.")
+            remedy: failed.isEmpty ? "Look at them from a machine that reaches them." : advice.text(for: failed))
+        return quoting(members, in: problem)
     }
 
     private func unreachable(_ member: MemberVerdict) -> Problem? {
@@ -303,7 +320,13 @@ struct Inspection {
         if member.state == .blocked {
             return Problem(
                 .unreachable(member.id), .note, subject: member.name, since: member.since,
-                cause: "\(member.name) works with its peers, but its Status is blocked.", remedy: Self.blockedRemedy)
+                cause: "\(member.name) works with its peers, but its Status is blocked.",
+                remedy: advice.text(for: [member]))
+        }
+        if let reason = member.reason, let remedy = advice.tlsRemedy(reason) {
+            return Problem(
+                .unreachable(member.id), .note, subject: member.name, since: member.since,
+                cause: "\(member.name) works with its peers, but refuses or fails TLS (\(reason)).", remedy: remedy)
         }
         return Problem(
             .unreachable(member.id), .note, subject: member.name, since: member.since,
@@ -312,15 +335,7 @@ struct Inspection {
     }
 
     private func joining(_ member: MemberState) -> Problem? {
-        if !member.hasStarted {
-            let counts = member.role == .learner ? "" : " It counts as a voter already."
-            // A learner that was added in this console is waited for, and costs nothing.
-            let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true
-            let isAwaited = member.role == .learner && isExcused
-            return Problem(
-                .notStarted(member.id), isAwaited ? .note : .warning, subject: member.name,
-                cause: "\(member.name) was added and has not started.\(counts)", remedy: "Start it on its machine.")
-        }
+        if !member.hasStarted { return notJoined(member) }
         guard member.role == .learner, member.isUp, let share = cluster.caughtUpPercent(member), share >= Promotion.readyPercent else { return nil }
         return Problem(.caughtUp(member.id), .note, subject: member.name, cause: "\(member.name) is a learner and has caught up.", remedy: "Make it a voter.")
     }

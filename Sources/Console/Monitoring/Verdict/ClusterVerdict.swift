@@ -9,12 +9,18 @@ package struct ClusterVerdict: Hashable, Sendable {
     /// In the order of the cluster's members.
     package let members: [MemberVerdict]
     package let quorum: Quorum
+    /// The members of the survey, while the cluster has listed none.
+    package let expected: [MemberVerdict]
+    /// A quorum is missing here, but its members were probed only from the nodes of the others. They may work.
+    package let isOneSided: Bool
 
     fileprivate init(_ cluster: ClusterState, faults: [Fault], at now: Moment) {
         let rules = MemberRules(cluster, at: now)
         leadership = rules.leadership
         members = rules.verdicts
         quorum = Self.quorum(of: members, rules, faults: faults)
+        expected = members.isEmpty ? cluster.survey?.members.map { MemberVerdict($0, at: now) } ?? [] : []
+        isOneSided = rules.mayBeQuorum(members.count { $0.isVoter && $0.isSeenOnlyFromPeers })
     }
 
     private static func quorum(of verdicts: [MemberVerdict], _ rules: MemberRules, faults: [Fault]) -> Quorum {

@@ -45,7 +45,11 @@ extension ClusterState {
         // One that does not respond here has that role while the others follow it.
         let named = members.filter { $0.role == .leader && ($0.isUp || $0.isUnreachable || kind == .attached) }
             .min(by: isNewer)
-        let reporters = members.filter { hasReport(of: $0, at: now) }
+        var reporters = members.filter { hasReport(of: $0, at: now) }
+        // A learner has no election timer, so it names a leader that has long been lost.
+        if kind == .attached, reporters.contains(where: { $0.role != .learner && $0.hearsLeader == false }) {
+            reporters.removeAll { $0.role == .learner }
+        }
         for reporter in reporters.sorted(by: isNewer) where reporter.hearsLeader != false {
             if let claimed = reporter.role == .leader ? reporter : named, canLead(claimed, at: now) {
                 return .member(claimed.id)

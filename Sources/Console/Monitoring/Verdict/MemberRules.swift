@@ -35,6 +35,11 @@ struct MemberRules {
 
     var verdicts: [MemberVerdict] {
         var verdicts = cluster.members.map(verdict)
+        // A member that has lost its network sees the same as one whose peers have failed.
+        let hidden = verdicts.filter { $0.isVoter && $0.isSeenOnlyFromPeers }.map(\.id)
+        if mayBeQuorum(hidden.count) {
+            verdicts = verdicts.map { hidden.contains($0.id) ? $0.unseen : $0 }
+        }
         let stuck = stuckMembers(verdicts)
         for place in verdicts.indices where stuck.contains(verdicts[place].id) {
             verdicts[place].state = .blocked
@@ -44,12 +49,31 @@ struct MemberRules {
         return verdicts
     }
 
+    /// Whether that many voters may work without the members that respond here, none of which has a leader. A node that
+    /// ssh does not reach either is missed from two places.
+    func mayBeQuorum(_ count: Int) -> Bool {
+        let voters = cluster.members.count { $0.role != .learner }
+        return !leadership.exists && count - (cluster.survey?.failures.count ?? 0) > voters / 2
+    }
+
+    private func isSeenOnlyFromPeers(_ member: MemberState) -> Bool {
+        guard let survey = cluster.survey, survey.probesFromNode, !member.responds else { return false }
+        let own = survey.members.filter(\.hasNode)
+        if own.contains(where: { $0.isSame(name: member.name, peerURLs: member.peerURLs) }) { return false }
+        // Several members may share a machine.
+        let hosts = own.map(\.endpoint.hostPart) + (survey.nodes.isEmpty ? [cluster.name.hostPart] : [])
+        let host = member.endpoint.hostPart
+        return !hosts.contains(host) && !["localhost", "[::1]"].contains(host) && !host.hasPrefix("127.")
+    }
+
     private func verdict(_ member: MemberState) -> MemberVerdict {
         let presence = member.presence
         var found: Finding = (presence.state, nil)
         var since = presence.since
         var reason = presence.reason
         var hasEnded = false
+        var isHeard = false
+        let trouble = member.loggedTrouble?.current(at: now.later(by: member.clock?.ahead ?? .zero))
         let isReported = cluster.isReportedByOwner(member)
         let hasResponded = isOwned || member.sampledAt != nil || member.refusal != nil
         var basis = Basis(isReported ? .owner : cluster.isPushed ? .stream : .probe, isBeginningSeen: hasResponded)
@@ -69,7 +93,11 @@ struct MemberRules {
             basis.source = .probe
             if presence.state == .down {
                 hasEnded = found.state == .down
+                isHeard = found.state == .unreachable || found.state == .hung
                 found = (.down, hasEnded || found.state == .hung ? found.report : nil)
+            } else if trouble?.waitingAt != nil, found.state != .leader {
+                found = (leadership.exists ? .cutOff : .noLeader, "it has started, and waits for a quorum")
+                basis.source = .log
             } else if found.state != .unknown {
                 basis.source = .peers
                 basis.isInferred = true
@@ -78,7 +106,10 @@ struct MemberRules {
         var verdict = MemberVerdict(
             id: member.id, name: member.name, isVoter: member.role != .learner, state: found.state, basis: basis,
             standing: found.state, since: since, reason: reason, report: found.report, isReached: member.responds,
-            hasEnded: hasEnded)
+            hasEnded: hasEnded, isHeardByPeers: isHeard, isSeenOnlyFromPeers: isSeenOnlyFromPeers(member))
+        verdict.peerError = trouble?.peerError
+        verdict.starts = trouble?.starts ?? 0
+        if !member.isUp, !verdict.works, basis.source != .log { verdict.fatalLine = member.fatalLine }
         if !isReported, let (state, source) = activity(of: member) {
             verdict.state = state
             verdict.basis.source = source
@@ -202,5 +233,23 @@ struct MemberRules {
         // In slow motion the heartbeat takes any time. The winner's term shows that the member took part.
         let hasVoted = isSlowed && member.term != nil && leader?.responds == true && leader?.term == member.term
         return hasVoted || now.since(electedAt).magnitude <= Self.heartbeatDelay
+    }
+}
+
+extension MemberVerdict {
+    /// Without the reports of its peers.
+    fileprivate var unseen: MemberVerdict {
+        MemberVerdict(
+            id: id, name: name, isVoter: isVoter, state: .unknown,
+            basis: Basis(.probe, isBeginningSeen: basis.isBeginningSeen), standing: .unknown, since: since,
+            reason: reason, isReached: false, isSeenOnlyFromPeers: true, fatalLine: fatalLine)
+    }
+}
+
+extension String {
+    /// Of `HOST:PORT`, or of a URL.
+    var hostPart: String {
+        let address = firstRange(of: "://").map { self[$0.upperBound...] } ?? self[...]
+        return String(address[..<(address.lastIndex(of: ":") ?? address.endIndex)])
     }
 }

@@ -21,8 +21,17 @@ package struct MemberVerdict: Hashable, Sendable {
     /// this machine and the member does not explain that.
     package var hasEnded = false
 
-    /// No process has its address, so it can be started.
-    package var canBeStarted: Bool { state == .down && !basis.isInferred }
+    /// Its address refuses this machine, while its peers have a connection to it.
+    var isHeardByPeers = false
+    /// It does not respond, and was probed only from the nodes of other members.
+    package var isSeenOnlyFromPeers = false
+    /// nil: it runs, or its log is not read or has no such line.
+    package var fatalLine: FatalLine?
+    /// nil: its log has no current one.
+    var peerError: PeerError?
+    /// The starts in its log since it last served.
+    var starts = 0
+
     /// The cluster has it.
     package var works: Bool { !isMissing && !isUnseen && standing != .starting }
     /// The cluster lacks it.
@@ -30,36 +39,48 @@ package struct MemberVerdict: Hashable, Sendable {
     /// It does not respond here, and no other member reports whether it works.
     package var isUnseen: Bool { standing == .unknown }
 
-    /// The first steps for members that do not work: one sentence for those of each state.
-    package static func advice(for members: [MemberVerdict]) -> [String] {
-        var rest = members
-        func sentence(_ isMeant: (MemberVerdict) -> Bool, _ text: (String) -> String) -> String? {
-            let names = rest.filter(isMeant).map(\.name)
-            rest.removeAll(where: isMeant)
-            return names.isEmpty ? nil : text(Format.list(names))
-        }
-        return [
-            sentence({ $0.state == .blocked }, { "Check the storage of \($0)." }),
-            sentence(\.canBeStarted, { "Start \($0) again." }),
-            sentence({ $0.state == .stopping }, { "Wait until the shutdown of \($0) has ended." }),
-            sentence({ _ in true }, { "Look at the process and the disk of \($0)." }),
-        ].compactMap(\.self)
+    /// The time of its absence, for a table: `12 s`, or `≥12 s` if its beginning was not seen.
+    package func age(at now: Moment) -> String? {
+        since.map { (basis.isBeginningSeen ? "" : "≥") + Format.age(now.since($0)) }
+    }
+
+    /// The same for a sentence: ` for 12 s`. Empty: not known.
+    func span(at now: Moment) -> String {
+        guard let age = since.map({ Format.age(now.since($0)) }) else { return "" }
+        return basis.isBeginningSeen ? " for \(age)" : " since before the first probe \(age) ago"
     }
 }
 
-extension MemberState {
-    /// The repair that its fatal line calls for. nil: a restart may be enough.
-    /// - Parameter hasQuorum: members can be removed and added only with a quorum.
-    package func fatalRemedy(hasQuorum: Bool) -> String? {
-        guard let cause = fatalLine?.cause else { return nil }
-        switch cause {
-        case .diskFull: return "Free space on the disk of \(name), then start it again."
-        case .dataLost:
-            let repair =
-                hasQuorum
-                ? "Remove it, and add it again with an empty data directory."
-                : "Replace it when the others have a quorum, or restore a snapshot."
-            return "\(name) has lost its data, so a restart fails again. \(repair)"
-        }
+extension MemberVerdict {
+    /// Of a member that the cluster has not listed. A log that ends with a fatal line shows that it is down.
+    init(_ expected: ExpectedMember, at now: Moment) {
+        let presence = expected.presence
+        let hasFatalLine = expected.fatalLine != nil && presence != .up
+        let trouble = expected.loggedTrouble?.current(at: now)
+        let isWaiting = presence.state == .unknown && trouble?.waitingAt != nil
+        let probed: MemberCondition = presence.state == .starting ? .unknown : presence.state
+        let state: MemberCondition = isWaiting ? .noLeader : hasFatalLine ? .down : probed
+        self.init(
+            id: .none, name: expected.name, isVoter: true, state: state,
+            basis: Basis(presence.state == state ? .probe : .log, isBeginningSeen: false), standing: state,
+            since: presence.since, reason: presence.reason, isReached: presence == .up)
+        isSeenOnlyFromPeers = !expected.hasNode && !expected.endpoint.isEmpty
+        fatalLine = state == .down ? expected.fatalLine : nil
+        peerError = trouble?.peerError
+        starts = trouble?.starts ?? 0
+    }
+}
+
+extension LoggedTrouble {
+    /// etcd repeats these lines every 5 to 7 s, and a mismatch ten times a second.
+    private static let life = TimeSpan.seconds(15)
+
+    /// Without the lines that the member has stopped repeating.
+    /// - Parameter now: by the member's clock.
+    func current(at now: Moment) -> LoggedTrouble {
+        var result = self
+        if let at = peerError?.at, now.since(at) > Self.life { result.peerError = nil }
+        if let at = waitingAt, now.since(at) > Self.life { result.waitingAt = nil }
+        return result
     }
 }

@@ -1,5 +1,6 @@
 import Algorithms
 import Base
+import QuarterdeckConnections
 import QuarterdeckLedger
 import QuarterdeckMemberLogs
 import QuarterdeckModel
@@ -20,6 +21,8 @@ package enum LogArchive {
     }
 
     private static let journalLines = 200_000
+    /// A tunnel may hang, as with an API server whose etcd has no quorum.
+    private static let pauseSeconds = 20
     /// By the first bytes of a file.
     private static let decoders: [(start: [UInt8], command: String)] = [
         ([0x1f, 0x8b], "gzip -dc"), ([0xfd, 0x37, 0x7a, 0x58], "xz -dc"), ([0x28, 0xb5, 0x2f, 0xfd], "zstd -dcq"),
@@ -31,14 +34,26 @@ package enum LogArchive {
     package static func digests(of sources: [LogSource]) async -> [LogDigest] {
         var pieces: [Piece] = []
         for source in sources {
-            var own = await self.pieces(of: source)
-            // A name is for one member.
-            if Set(own.compactMap(\.part.digest.coverage.member)).count <= 1 {
-                for place in own.indices { own[place].givenName = source.givenName }
+            if case .tunnel = source.place {
+                do {
+                    for log in try await source.resolved() { pieces += await named(log) }
+                } catch {
+                    pieces.append(Piece(part: failure("\(error)"), origin: source.written, fallbackName: source.name))
+                }
+            } else {
+                pieces += await named(source)
             }
-            pieces += own
         }
         return joined(pieces)
+    }
+
+    private static func named(_ source: LogSource) async -> [Piece] {
+        var own = await pieces(of: source)
+        // A name is for one member.
+        if Set(own.compactMap(\.part.digest.coverage.member)).count <= 1 {
+            for place in own.indices { own[place].givenName = source.givenName }
+        }
+        return own
     }
 
     private static func pieces(of source: LogSource) async -> [Piece] {
@@ -49,11 +64,13 @@ package enum LogArchive {
         }
         let parts: [LogDigester.Part]
         switch source.place {
-        case .command(let line): parts = await read(["/bin/sh", "-c", line])
+        case .command(let line):
+            parts = await read(["/bin/sh", "-c", source.pastCommand ?? line], mayPause: source.pastCommand == nil)
         case .journal(let unit):
-            let line = #"journalctl -q --no-pager -o json -n \#(journalLines) -u "$1""#
+            let command = JournalCommand.words(units: [unit], lines: journalLines, follows: false)
             let hint = "check the unit's name, and that this user is root or in the group systemd-journal"
-            parts = await read(["/bin/sh", "-c", line, "sh", unit], ifEmpty: "the journal shows no lines: \(hint)")
+            parts = await read(LogFollower.inPath(command), ifEmpty: "the journal shows no lines: \(hint)")
+        case .tunnel: preconditionFailure("the address of a tunnel is resolved before it is read")
         case .file("-"): parts = read(descriptor: STDIN_FILENO)
         case .file(let written):
             let families = LogFiles.families(at: Paths.expanded(written))
@@ -121,15 +138,26 @@ package enum LogArchive {
         return parts.isEmpty ? [LogDigester.Part(label: "")] : parts
     }
 
+    /// - Parameter mayPause: false: a command that prints nothing for `pauseSeconds` is ended.
     private static func read(
-        _ command: [String], of subject: String = "its command", ifEmpty: String = "its command printed nothing"
+        _ command: [String], of subject: String = "its command", ifEmpty: String = "its command printed nothing",
+        mayPause: Bool = true
     ) async -> [LogDigester.Part] {
         let digester = Mutex(LogDigester())
+        let hasPrinted = Atomic(false)
         do {
             let process = try await ChildProcess.start(command, environment: LogFollower.environment, takesInput: false)
             { text in
                 digester.withLock { $0.add(text) }
+                hasPrinted.store(true, ordering: .relaxed)
             } ended: { _, _ in
+            }
+            while !mayPause, await process.ended(withinMilliseconds: pauseSeconds * 1_000, isCancellable: true) == nil,
+                !Task.isCancelled
+            {
+                guard !hasPrinted.exchange(false, ordering: .relaxed) else { continue }
+                _ = killpg(process.pid, SIGKILL)
+                return digester.withLock { $0.finish() } + [failure("its tunnel sent nothing for \(pauseSeconds) s")]
             }
             let end = await process.endedOrKilled()
             let (parts, last) = digester.withLock { ($0.finish(), $0.lastOtherLine) }
@@ -176,6 +204,7 @@ package enum LogArchive {
             $0.coverage.span?.lowerBound ?? never < $1.coverage.span?.lowerBound ?? never
         }) {
             whole.coverage.add(part.coverage)
+            whole.endings += part.endings
             whole.voters = part.voters.isEmpty ? whole.voters : part.voters
             whole.entries += part.entries.map { entry in
                 var entry = entry
@@ -184,7 +213,15 @@ package enum LogArchive {
                 return entry
             }
         }
-        if !whole.entries.isEmpty { whole.coverage.member = member }
+        guard !whole.entries.isEmpty else { return whole }
+        whole.coverage.member = member
+        var runs = RunLog()
+        for piece in pieces { runs.add(piece.part.runs) }
+        for at in runs.lastLines {
+            let remark = LogRemark(.lastLine, text: "", at: at)
+            let entry = LogEntry(.remark(remark), about: member, origin: RaftEvent.Origin(writtenAt: at))
+            whole.entries.insert(entry, at: whole.entries.partitioningIndex { $0.at > at.later(by: .milliseconds(1)) })
+        }
         return whole
     }
 }

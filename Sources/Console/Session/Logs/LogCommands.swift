@@ -29,11 +29,11 @@ struct LogCommands: SessionPart {
     private func follow(_ source: LogSource, replacesNamesake: Bool) -> String? {
         if let problem = follower.follow(source, replacesNamesake: replacesNamesake) { return problem }
         switch source.place {
-        // A command decides itself how far back it goes. A second reader of a pipe would take lines from the first.
-        case .command: return nil
+        // A user's command only follows. A second reader of a pipe would take lines from the first.
+        case .command where source.pastCommand == nil: return nil
         case .file(let path) where !LogFiles.isFile(Paths.expanded(path)) && !LogFiles.isFolder(Paths.expanded(path)):
             return nil
-        case .file, .journal: context.tasks.add { await readPast(of: source) }
+        case .file, .journal, .command, .tunnel: context.tasks.add { await readPast(of: source) }
         }
         return nil
     }
@@ -45,7 +45,9 @@ struct LogCommands: SessionPart {
         for digest in digests {
             var coverage = digest.coverage
             // The new lines of the log have this name, too.
-            if digests.count == 1, !context.monitor.memberNames().isEmpty { coverage.name = source.name }
+            let isOnly = digests.count == 1 && !source.isTunnel
+            if isOnly, !context.monitor.memberNames().isEmpty { coverage.name = source.name }
+            context.monitor.receive(endings: digest.endings, of: isOnly ? source.name : coverage.name)
             let isBlind = coverage.understoodCount == 0 || !coverage.problems.isEmpty
             var note = LogLine(
                 at: Clock.now(), node: 0, level: isBlind ? .warning : .info, part: "console",

@@ -42,6 +42,10 @@ final class LogFollower: Sendable {
     /// - Returns: the reason why the log cannot be read. nil: it is read.
     func follow(_ source: LogSource, replacesNamesake: Bool = false) -> String? {
         if replacesNamesake, let name = source.givenName { _ = end(name) }
+        if case .tunnel = source.place {
+            tasks.add { [self] in await followTunnel(source) }
+            return nil
+        }
         // A missing file may appear later. The program that reads it reports this.
         guard case .file(let path) = source.place, !source.isStandardInput else {
             return source.isStandardInput ? "only report reads standard input" : start(source)
@@ -56,6 +60,22 @@ final class LogFollower: Sendable {
             if let problem = start(LogSource(givenName: name, place: .file(current))) { return problem }
         }
         return nil
+    }
+
+    /// Tries until the tunnel opens: the node may come back.
+    private func followTunnel(_ source: LogSource) async {
+        var pause = Backoff()
+        while !Task.isCancelled {
+            do {
+                for log in try await source.resolved() {
+                    if let problem = start(log) { tell(source, .warning, "is not read: \(problem)") }
+                }
+                return
+            } catch {
+                tell(source, .warning, "is not read: \(error)")
+                await retries.sleep(milliseconds: max(5_000, pause.next(afterMilliseconds: 0)))
+            }
+        }
     }
 
     private func start(_ source: LogSource) -> String? {
@@ -167,8 +187,12 @@ final class LogFollower: Sendable {
     private static func arguments(of source: LogSource) -> [String] {
         switch source.place {
         case .file(let path): ["/bin/sh", "-c", "exec tail -n \"$1\" -F -- \"$2\"", "sh", "\(pastLines)", Paths.expanded(path)]
-        case .journal(let unit): ["/bin/sh", "-c", "exec journalctl --quiet --no-pager --output json --lines \"$1\" --follow --unit \"$2\"", "sh", "\(pastLines)", unit]
+        case .journal(let unit): inPath(JournalCommand.words(units: [unit], lines: pastLines, follows: true))
         case .command(let line): ["/bin/sh", "-c", line]
+        case .tunnel: preconditionFailure("the address of a tunnel is resolved before it is read")
         }
     }
+
+    /// Lets the shell find the program.
+    static func inPath(_ command: [String]) -> [String] { ["/bin/sh", "-c", "exec \"$@\"", "sh"] + command }
 }

@@ -80,7 +80,7 @@ final class ClusterMonitor: Sendable {
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
         case .logs(let lines):
-            let relevant = lines.filter { $0.level == .critical || FatalLine.isCleared(by: $0) }
+            let relevant = lines.filter(\.concernsState)
             if !relevant.isEmpty { observer.send(.report(.logs(relevant))) }
             receive(logged: lines.flatMap(\.consensus))
         case .time(let time):
@@ -102,6 +102,13 @@ final class ClusterMonitor: Sendable {
     }
 
     func receive(logged entries: [LogEntry]) { if !entries.isEmpty { observer.send(.report(.consensus(entries))) } }
+
+    /// - Parameter source: the name of the log in whose past the lines are.
+    func receive(endings: [LogLine], of source: String) {
+        var lines = endings
+        for place in lines.indices { lines[place].source = source }
+        if !lines.isEmpty { observer.send(.report(.logs(lines))) }
+    }
 
     /// The user is changing the member, so it may be slow or gone for this long.
     func excuse(_ member: MemberID, seconds: Int64) { observer.send(.excuse(member, milliseconds: seconds * 1_000)) }

@@ -3,10 +3,12 @@ import QuarterdeckSystem
 
 /// A cluster that is reached where it runs. It replaces the endpoints.
 ///
-/// - `ssh://[USER@]HOST[:PORT][?manifest=FILE&name=NAME]`
+/// - `ssh://[USER@]HOST[:PORT][?manifest=FILE&name=NAME]`, for one node or several
 /// - `kube://CONTEXT[?namespace=NAME&selector=LABELS]`
 package enum TunnelAddress: Hashable, Sendable {
     case ssh(SSHNode)
+    /// Two or more nodes of one cluster.
+    case nodes([SSHNode])
     case kubernetes(KubernetesPods)
 
     /// A node, as the user's ssh knows it.
@@ -19,6 +21,14 @@ package enum TunnelAddress: Hashable, Sendable {
         package var manifest: String?
         /// etcd's `--name`, for nodes that run several members.
         package var member: String?
+
+        /// The address, as a user would write it.
+        package var text: String {
+            let place = (host.contains(":") ? "[\(host)]" : host) + (port.map { ":\($0)" } ?? "")
+            let settings = [manifest.map { "manifest=" + $0 }, member.map { "name=" + $0 }].compactMap(\.self)
+            let query = settings.isEmpty ? "" : "?" + settings.joined(separator: "&")
+            return "ssh://" + (user.map { $0 + "@" } ?? "") + place + query
+        }
     }
 
     /// etcd's pods, as the user's kubectl finds them.
@@ -34,6 +44,7 @@ package enum TunnelAddress: Hashable, Sendable {
     package var title: String {
         switch self {
         case .ssh(let node): node.host
+        case .nodes(let nodes): nodes[0].host
         case .kubernetes(let pods): pods.context
         }
     }
@@ -45,11 +56,19 @@ package enum TunnelAddress: Hashable, Sendable {
     }
 
     /// The tunnel among some endpoints. nil: there is none.
-    /// - Throws: `CommandFailure` for an address with a mistake, and for one that is not alone.
+    /// - Throws: `CommandFailure` for an address with a mistake, and for one beside endpoints of another kind.
     package static func only(in endpoints: [String]) throws(CommandFailure) -> TunnelAddress? {
         guard let text = endpoints.first(where: isMeant) else { return nil }
-        guard endpoints.count == 1 else { throw CommandFailure(description: "\(text): give it alone. The other members are found through it") }
-        return try TunnelAddress(text)
+        guard endpoints.count > 1 else { return try TunnelAddress(text) }
+        var nodes: [SSHNode] = []
+        for endpoint in endpoints {
+            guard isMeant(by: endpoint), case .ssh(let node) = try TunnelAddress(endpoint) else {
+                let rule = text.lowercased().contains("ssh:") ? "only with other ssh:// nodes" : "alone"
+                throw CommandFailure(description: "\(text): give it \(rule). The other members are found through it")
+            }
+            if !nodes.contains(node) { nodes.append(node) }
+        }
+        return nodes.count == 1 ? .ssh(nodes[0]) : .nodes(nodes)
     }
 
     package init(_ text: String) throws(CommandFailure) {

@@ -41,7 +41,8 @@ package enum Tunnels {
         if let cluster = entry.cluster { return cluster }
         let cluster =
             switch address {
-            case .ssh(let node): try ssh(node, given, asks: asks)
+            case .ssh(let node): try SSHNodes.open([node], given, asks: asks)
+            case .nodes(let nodes): try SSHNodes.open(nodes, given, asks: asks)
             case .kubernetes(let pods): try KubernetesTunnel.open(pods, given)
             }
         entry.cluster = cluster
@@ -58,18 +59,43 @@ package enum Tunnels {
         var settings = configuration(cluster)
         // The only member that runs may have restarted without a quorum.
         settings.acceptsOldState = true
-        guard let client = try? EtcdClient(configuration: settings),
-            let urls = client.advertisedURLs(within: .seconds(2))
-        else { return cluster }
-        let found = unshared(EtcdSettings.endpoints(urls))
+        let found = unshared(advertisedEndpoints(of: &cluster, settings))
         if !found.isEmpty { cluster.endpoints = found }
         (entry.cluster, entry.hasAsked) = (cluster, true)
         return cluster
     }
 
+    /// The first node's own member decides. The other members of its settings may have become other clusters.
+    private static func advertisedEndpoints(
+        of cluster: inout TunnelledCluster, _ settings: ClientConfiguration
+    ) -> [Endpoint] {
+        func ask(_ endpoints: [Endpoint], within limit: TimeSpan) -> [Endpoint]? {
+            var settings = settings
+            settings.endpoints = endpoints
+            guard !endpoints.isEmpty, let client = try? EtcdClient(configuration: settings) else { return nil }
+            return client.advertisedURLs(within: limit).map(EtcdSettings.endpoints)
+        }
+        guard !cluster.nodes.isEmpty else { return ask(cluster.endpoints, within: .seconds(2)) ?? [] }
+        let own = cluster.members[0].endpoints
+        if let found = ask(own, within: .seconds(1)) { return found }
+        if own != cluster.endpoints { return ask(cluster.endpoints, within: .seconds(2)) ?? [] }
+        // The settings of kubeadm's first node name no other member, but its log does.
+        guard let first = own.first, !first.isLoopback else { return [] }
+        let peers: [Endpoint] = cluster.logs[0].peerHosts().filter { $0 != first.host }.compactMap(first.moved)
+        guard let found = ask(peers.isEmpty ? [] : own + peers, within: .seconds(2)) else {
+            cluster.members += peers.map { ConfiguredMember(name: $0.host ?? "", endpoints: [$0], peerURLs: []) }
+            cluster.endpoints += peers
+            return []
+        }
+        // Those lines may be old, and their hosts in another cluster now.
+        return found.contains(where: own.contains) ? found : []
+    }
+
     /// A way through a node to addresses that the caller knows already, where etcd need not run yet. Blocks, and starts no thread.
     package static func route(through node: TunnelAddress.SSHNode, asks: Bool) throws(CommandFailure) -> any ConnectionRoute {
-        try SSHTunnel(node, asks: asks, question: "")
+        let tunnel = try SSHTunnel(node, asks: asks)
+        _ = try tunnel.session.ask("", seconds: asks ? nil : SSHSession.limitSeconds)
+        return tunnel
     }
 
     private static func entry(_ address: TunnelAddress, _ given: Given) -> Entry {
@@ -84,27 +110,5 @@ package enum Tunnels {
     static func unshared(_ endpoints: [Endpoint]) -> [Endpoint] {
         let groups = Dictionary(grouping: endpoints, by: \.address)
         return endpoints.filter { groups[$0.address]?.count == 1 }
-    }
-
-    private static func ssh(
-        _ node: TunnelAddress.SSHNode, _ given: Given, asks: Bool
-    ) throws(CommandFailure) -> TunnelledCluster {
-        let tunnel = try SSHTunnel(node, asks: asks, question: NodeScript.user)
-        let user = tunnel.firstReport.all("user").first?.name ?? "this user"
-        let files = NodeFiles(host: node.host, user: user) { (script) throws(CommandFailure) in
-            try tunnel.session.ask(script)
-        }
-        let etcd = try NodeSurvey(address: node, files: files).member()
-        let own = etcd.endpoints.isEmpty ? [etcd.endpoint(at: "127.0.0.1")].compactMap(\.self) : etcd.endpoints
-        var cluster = TunnelledCluster(endpoints: own + etcd.likelyEndpoints, way: tunnel)
-        cluster.tls = try files.certificates(for: etcd, at: own, given)
-        cluster.logs = [MemberLog(member: etcd.name, ssh: tunnel.command)]
-        if let metrics = etcd.separateMetrics {
-            for endpoint in own { cluster.metrics[endpoint.address] = metrics }
-            for other in etcd.likelyEndpoints where !metrics.isLoopback {
-                cluster.metrics[other.address] = other.host.flatMap(metrics.moved)
-            }
-        }
-        return cluster
     }
 }

@@ -8,7 +8,7 @@ struct LogForm: FormContent {
         "log",
         hint:
             """
-            n1=/var/log/etcd.log · n1=journald:etcd · n2=command:ssh host2 journalctl -fu etcd -o json · n1= stops \
+            n1=/var/log/etcd.log · n1=journald:etcd · ssh://host2 · n3=command:docker logs -f etcd · n1= stops \
             reading. For later sessions, use --logs or the cluster's file.
             """
     )

@@ -1,3 +1,4 @@
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckValues
@@ -70,7 +71,8 @@ struct LogState: Hashable, Sendable {
         let fresh = (isSorted ? batch : batch.enumerated().sorted { ($0.element.at, $0.offset) < ($1.element.at, $1.offset) }.map(\.element)).suffix(LogState.limit)
         for name in batch.compactMap(\.source) where !sources.contains(name) && sources.count < LogState.sourceLimit { sources = (sources + [name]).sorted() }
         guard let first = fresh.first else { return }
-        if let error = fresh.last(where: { $0.level >= .error }), lastError.map({ $0.at <= error.at }) ?? true { lastError = error }
+        let error = fresh.last { $0.level >= .error && !$0.isStackTrace }
+        if let error, lastError.map({ $0.at <= error.at }) ?? true { lastError = error }
         // Another log may send older lines late. The newer lines are taken out and appended again behind them.
         let chosen = lines.selectedNumber
         let held = lines.end

@@ -125,18 +125,22 @@ struct ClusterLines {
         user == nil ? complete(.saveSnapshot(of: member.id, endpoint: member.endpoint, path: "backup.db")) : nil
     }
 
-    static let rescue = "quarterdeck snapshot rescue DATA_DIR backup.db"
+    /// The list of members is missing, or is that of one part of a split cluster.
+    var usesSurvey: Bool { cluster.members.isEmpty || cluster.split != nil }
 
-    private var founders: [MemberState] { cluster.members.filter { $0.role != .learner && $0.hasStarted } }
+    private var founders: [(name: String, urls: [String])] {
+        if usesSurvey { return (cluster.survey?.members ?? []).map { ($0.name, $0.peerURLs) } }
+        return cluster.members.filter { $0.role != .learner && $0.hasStarted }.map { ($0.name, $0.peerURLs ?? []) }
+    }
 
     /// False: the cluster has not listed its members, so their names here are only addresses or IDs.
-    var knowsFounders: Bool { !founders.isEmpty && founders.allSatisfy { $0.peerURLs?.isEmpty == false } }
+    var knowsFounders: Bool { !founders.isEmpty && founders.allSatisfy { !$0.urls.isEmpty } }
 
     /// The lines that build the data directories of a new cluster, or one line with placeholders in capitals.
     var restores: [String] {
         guard knowsFounders else { return [restore("NAME", urls: ["PEER_URL"], members: ["MEMBERS"])] }
-        let members: [String] = founders.flatMap { member in (member.peerURLs ?? []).map { "\(member.name)=\($0)" } }
-        return founders.map { restore($0.name, urls: $0.peerURLs ?? [], members: members) }
+        let members: [String] = founders.flatMap { member in member.urls.map { "\(member.name)=\($0)" } }
+        return founders.map { restore($0.name, urls: $0.urls, members: members) }
     }
 
     private func restore(_ name: String, urls: [String], members: [String]) -> String {

@@ -76,7 +76,7 @@ extension Guide {
             parts = [
                 .text(
                     "Keep the unit or manifest of \(new.name), so that TLS, authentication and limits stay as they "
-                        + "are. Move its old data directory away, and change only these flags:"),
+                        + "are. Stop it if it runs, move its old data directory away, and change only these flags:"),
                 line,
                 .text("If they are variables or entries of a file there, change those."),
                 .text(
@@ -99,43 +99,50 @@ extension Guide {
 
     init(withoutQuorum cluster: ClusterState, _ verdict: ClusterVerdict, _ sentence: String) {
         let lines = ClusterLines(cluster: cluster)
-        let voters = cluster.members.filter { $0.role != .learner }
-        let away = voters.filter { verdict[$0.id]?.works == false }
-        let survivor = Guide.survivor(of: cluster, verdict)
-        let found = away.compactMap { verdict[$0.id] }
+        let advice = Advice(cluster, verdict, isOnPage: true)
         var parts: [Part] = [.text(sentence)]
-        if !away.isEmpty, found.allSatisfy(\.canBeStarted) {
-            let missing = away.map(\.name).joined(separator: ", ")
-            let text = "If the data of \(missing) are intact, start enough of them as they were. Nothing is lost."
-            parts += [.heading("1  Start them again"), .text(text)]
-        } else {
-            let last = "Check the network and the peer certificates. If enough members return, nothing is lost."
-            let steps: [String] = MemberVerdict.advice(for: found) + [last]
-            parts += [.heading("1  Bring them back"), .text(steps.joined(separator: " "))]
+        guard !verdict.isOneSided else {
+            let reason = "A new cluster beside one that still works would split the data, so no such step is shown yet."
+            self.init("Look from the other side", parts + [.text(advice.secondView), .text(reason)])
+            return
         }
-        parts += away.compactMap { $0.fatalRemedy(hasQuorum: false) }.map { Part.text($0) }
-        guard let survivor else {
+        let away = advice.members.filter { $0.isVoter && (!$0.works || $0.repair != nil) }
+        let steps = [advice.text(for: away), advice.needsRecovery ? "" : "If enough members return, nothing is lost."]
+        let heading = !away.isEmpty && away.allSatisfy(\.canBeStarted) ? "Start them again" : "Bring them back"
+        parts += [.heading("1  \(heading)"), .text(steps.filter { !$0.isEmpty }.joined(separator: " "))]
+        let survivor = Guide.survivor(of: cluster, verdict)
+        // Members that were probed only from another node may work.
+        if survivor == nil, away.contains(where: \.isSeenOnlyFromPeers), cluster.survey?.failures.isEmpty == true {
+            self.init(Guide.quorumTitle, parts)
+            return
+        }
+        let waiting = advice.members.filter { $0.isVoter && $0.state == .noLeader }
+        guard let name = survivor?.name ?? (waiting.count == 1 ? waiting[0].name : nil) else {
+            let known = cluster.survey?.members.first { $0.dataDirectory != nil }?.name
             parts += [
                 .heading("2  From a snapshot"),
-                .text("No member answers. Use a backup, or make a snapshot from the DATA_DIR of a stopped member:"),
-                .command(ClusterLines.rescue),
+                .text("No member answers. Use a backup, or make a snapshot from a stopped member's data directory:"),
+                .command(advice.rescue(of: known)),
             ]
             self.init(Guide.quorumTitle, parts + Guide.restoring(lines))
             return
         }
-        let name = survivor.name
         let warning =
             "Only if the others are lost: writes that \(name) does not have are lost too, "
             + "and the others must never start again on their old data."
         parts.append(.heading("2  Continue with \(name) alone"))
-        if let save = lines.snapshot(of: survivor) {
+        if case let silent = away.filter({ !$0.hasEnded && !$0.needsRepair && $0.name != name }), !silent.isEmpty {
+            let names = Format.list(silent.map(\.name))
+            parts.append(.text("Silence does not prove that \(names) stopped. Check the machines first."))
+        }
+        if let save = survivor.flatMap(lines.snapshot) {
             parts += [.text("\(warning) First save a snapshot (b):"), .command(save), .text("Stop \(name).")]
         } else {
             parts += [
                 .text(warning),
-                .text("A login needs a quorum, so etcdctl cannot save a snapshot now."),
-                .text("Stop \(name), and run this on its machine, with its data directory as DATA_DIR:"),
-                .command(ClusterLines.rescue),
+                .text("\(survivor == nil ? "A start" : "A login") needs a quorum, so etcdctl cannot save a snapshot."),
+                .text("Stop \(name), and run this on its machine, with its data directory:"),
+                .command(advice.rescue(of: name)),
             ]
         }
         parts += [
@@ -146,16 +153,30 @@ extension Guide {
         self.init(Guide.quorumTitle, parts + Guide.restoring(lines))
     }
 
+    init(reuniting cluster: ClusterState, _ sentence: String) {
+        let lines = ClusterLines(cluster: cluster)
+        var parts: [Part] = [
+            .text(sentence), .heading("1  Choose the data"),
+            .text("Stop the clients. Each cluster may have writes that the others lack, and only one can be kept."),
+            .text("Save a snapshot of each, and take the one with the right data as backup.db. For this one:"),
+        ]
+        parts += cluster.members.first(where: \.isUp).flatMap(lines.snapshot).map { [.command($0)] } ?? []
+        self.init("Restore one cluster", parts + [.heading("2  Restore it on every member")] + Guide.restoring(lines))
+    }
+
     private static func restoring(_ lines: ClusterLines) -> [Part] {
         var parts: [Part] = [
             .text("All changes of keys and users after the snapshot are lost, and learners must be added again."),
             .text("Stop all members. Run a line on each machine, as etcd's user, with a copy of the file:"),
         ]
         parts += lines.restores.map { Part.command($0) }
+        if lines.knowsFounders, lines.usesSurvey {
+            parts.append(.text("These members come from the nodes' settings, which may lack one that joined later."))
+        }
         if !lines.knowsFounders {
             parts += [
                 .text("The cluster has not listed its members. Take NAME and PEER_URL from each member's flags."),
-                .text("MEMBERS is NAME=PEER_URL of every member, separated by commas."),
+                .text("MEMBERS is NAME=PEER_URL of every member that will run, separated by commas."),
             ]
         }
         parts += [

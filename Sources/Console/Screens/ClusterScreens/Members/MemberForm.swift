@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -24,6 +25,9 @@ struct MemberForm: FormContent {
         if let replaced {
             name = .text("name", screen.shownName(replaced), hint: "--name of the member")
             urls = .text("peer URLs", (replaced.peerURLs ?? []).joined(separator: ","), hint: hint)
+        } else if let former = screen.cluster.formerMember {
+            name = .text("name", former.name, hint: "--name of the member", isProposed: true)
+            urls = .text("peer URLs", former.peerURLs.joined(separator: ","), hint: hint)
         } else {
             name = .text("name", Self.nextName(screen.cluster), hint: "--name of the member", isProposed: true)
             urls = .text("peer URLs", Self.nextURL(screen.cluster), hint: hint)

@@ -96,10 +96,16 @@ struct MembersScreen: Screen {
     /// How a member that has not started was called when it was added here.
     func newMember(_ member: MemberState) -> NewMember {
         let urls = member.peerURLs ?? []
-        return state.added.last { Set($0.peerURLs) == Set(urls) } ?? NewMember(name: member.name, peerURLs: urls, isLearner: member.role == .learner)
+        // The list has only the ID of a member that has not joined.
+        let name = member.name == Format.hex(member.id) ? "NAME" : member.name
+        return state.added.last { Set($0.peerURLs) == Set(urls) }
+            ?? NewMember(name: name, peerURLs: urls, isLearner: member.role == .learner)
     }
 
-    func shownName(_ member: MemberState) -> String { member.hasStarted ? member.name : newMember(member).name }
+    func shownName(_ member: MemberState) -> String {
+        let added = state.added.last { Set($0.peerURLs) == Set(member.peerURLs ?? []) }
+        return member.hasStarted ? member.name : added?.name ?? member.name
+    }
 
     func layout(_ body: Rect) -> MembersLayout {
         MembersLayout(body: body, members: cluster.members.count, bench: benchLines(width: body.columns - 4).count, enlarged: enlargedPanel)

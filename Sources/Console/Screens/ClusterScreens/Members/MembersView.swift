@@ -80,7 +80,9 @@ extension MembersScreen {
     private func role(_ member: MemberState) -> TableCell {
         let role = role(of: member), isLeader = standing(of: member) == .leader
         var spans = [Span(role.glyph, role.slot), Span(" "), Span(role.label, role.slot == .follower ? .text : role.slot, isLeader ? .bold : [])]
-        if let found = verdict[member.id], !found.works, let since = found.since { spans.append(Span(" " + Format.age(milliseconds: now - since), role.slot)) }
+        if let found = verdict[member.id], !found.works, let age = found.age(at: now) {
+            spans.append(Span(" " + age, role.slot))
+        }
         return .spans(spans)
     }
 
@@ -152,7 +154,7 @@ extension MembersScreen {
         guard member.hasStarted else {
             let lines = Format.wrapped(ClusterLines(cluster: cluster).start(newMember(member)), width)
             let place: String = cluster.kind == .playground ? "On its machine" : "Set in its unit"
-            let head = Span("has not started. \(place) (↵ shows more, y copies):", .warn)
+            let head = Span("has not joined. \(place) (↵ shows more, y copies):", .warn)
             return [("", [head])] + lines.map { ("", [Span($0, .text)]) }
         }
         var rows: [(String, [Span])] = []

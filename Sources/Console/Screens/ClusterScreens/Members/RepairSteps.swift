@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 
 /// A step of a repair, as it is shown before the repair begins.
 struct RepairStep: Hashable, Sendable {
@@ -14,27 +15,13 @@ extension RepairStep {
 }
 
 extension MembersScreen {
-    /// The steps that end a problem. Empty: the console knows only advice.
+    /// The steps that the console itself takes to end a problem. Empty: the problem has only its advice.
     func repairSteps(for problem: Problem) -> [RepairStep] {
         switch problem.kind {
         case .noSpace, .nearlyFull: return spaceSteps
         case .corrupt: return corruptionSteps
-        case .noQuorum, .noLeader:
-            // The advice of the problem says what must precede a restart.
-            if cluster.members.contains(where: { !$0.isUp && $0.fatalLine != nil }) { return [] }
-            let away = verdict.members.filter { $0.isVoter && !$0.works }.map(\.name)
-            return away.isEmpty ? [] : [RepairStep(text: "start \(away.joined(separator: " or ")) again", isManual: true)]
-        case .down(let id):
-            // Another member may run behind a firewall. The advice of the problem covers that.
-            guard let member = cluster.members.first(where: { $0.id == id }), member.fatalLine == nil,
-                verdict[id]?.hasEnded == true || cluster.kind == .playground
-            else { return [] }
-            let verb = condition(of: member) == .paused ? "resume" : "start"
-            return [RepairStep(text: "\(verb) \(member.name) again", isManual: true)]
-        case .notStarted(let id): return [RepairStep(text: "start \(cluster.members.first { $0.id == id }.map(shownName) ?? "it")", isManual: true)]
         case .caughtUp(let id): return [RepairStep("make \(name(of: id)) a voter", MemberAct.promote(id))]
-        case .check, .behindProxy: return []
-        case .unanswered, .loginRefused, .otherAlarm, .cutOff, .unseen, .unreachable, .behind, .versions, .badRelease, .clocks, .neverCompacted, .noRights, .alert: return []
+        default: return []
         }
     }
 
@@ -69,19 +56,20 @@ extension MembersScreen {
         return [RepairStep(text, MemberAct.remove(outlier)), disarm]
     }
 
-    /// Whether the evidence allows the advice to replace a member. Its process has ended, so neither our network nor a
-    /// firewall in front of us hides it. And the peer certificates are valid, so a new member could join.
-    func mayBeLost(_ id: MemberID) -> Bool {
-        let doubts = cluster.checks?.current(at: now).filter { $0.topic == .peerCertificates && $0.state != .holds }
-        return verdict[id]?.hasEnded == true && (doubts ?? []).allSatisfy { $0.state != .fails && $0.members == [id] }
-    }
+    var advice: Advice { Advice(cluster, verdict) }
+    /// The members belong to several clusters, and none of those can take the others back.
+    var needsRestore: Bool { cluster.split?.main.isEmpty == true }
+
+    func mayBeLost(_ id: MemberID) -> Bool { advice.mayReplace(id, at: now) }
+    func mayBeGone(_ id: MemberID) -> Bool { verdict[id]?.repair == .findMachine && verdict.quorum.facts.holds }
 
     /// What Enter does about a problem. nil: it cannot do anything in this session.
     func repairKey(for problem: Problem) -> String? {
         if readOnlyObstacle != nil {
             switch problem.kind {
+            case .check(.clusters, _): break
             case .noSpace, .nearlyFull, .caughtUp, .check: return nil
-            case .down(let id) where mayBeLost(id): return nil
+            case .down(let id) where mayBeLost(id) || mayBeGone(id): return nil
             case .corrupt where state.comparison != nil: return nil
             default: break
             }
@@ -89,16 +77,19 @@ extension MembersScreen {
         return switch problem.kind {
         case .noSpace, .nearlyFull: "free space"
         case .corrupt: state.comparison == nil ? "compare" : "repair"
-        case .noQuorum, .noLeader: "other ways to recover the quorum"
+        case .noQuorum, .noLeader: verdict.isOneSided ? "the next step" : "other ways to recover the quorum"
+        case .unanswered: advice.members.isEmpty ? nil : "ways to recover"
+        case .check(.clusters, _) where needsRestore: "how to restore one cluster"
+        case .down(let id) where mayBeGone(id): "remove it, if its machine is gone"
         case .down(let id): mayBeLost(id) ? "replace it, if its data are lost" : "its metrics"
         case .check: problem.outlier.map { "replace \(name(of: $0))" }
         case .behind, .cutOff: "its metrics"
         case .versions: "how to finish the upgrade"
-        case .notStarted: "how to start it"
+        case .notStarted: "how to make it join"
         case .caughtUp: "promote"
         case .behindProxy: nil
         case .loginRefused, .noRights: "log in as another user"
-        case .unanswered, .otherAlarm, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: nil
+        case .otherAlarm, .unseen, .unreachable, .badRelease, .clocks, .neverCompacted, .alert: nil
         }
     }
 
@@ -142,8 +133,11 @@ extension Problem {
         let first = String(cause[..<end]) + ".", rest = String(cause[cause.index(end, offsetBy: 2)...])
         return switch kind {
         case .noSpace, .corrupt: (first, rest)
-        case .noQuorum, .noLeader, .unseen: (rest, first)
+        // The second sentence only limits the first.
+        case .noLeader where subject != nil: (first, rest)
+        case .noQuorum, .noLeader, .unseen: quotes.isEmpty ? (rest, first) : nil
         case .check where isUrgent: (rest, first)
+        case .unanswered where !quotes.isEmpty: (first, rest)
         case .unanswered, .loginRefused: (cause, remedy)
         default: nil
         }

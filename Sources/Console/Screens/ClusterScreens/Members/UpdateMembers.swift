@@ -92,6 +92,10 @@ extension MembersScreen {
         case .noQuorum, .noLeader:
             selectMember(with: problem)
             overlay = Guide(withoutQuorum: cluster, verdict, problem.cause)
+        case .unanswered where !advice.members.isEmpty:
+            overlay = Guide(withoutQuorum: cluster, verdict, problem.cause)
+        case .check(.clusters, _) where needsRestore: overlay = Guide(reuniting: cluster, problem.cause)
+        case .down(let id) where mayBeGone(id): if changing(), let member = member(id) { askRemoval(of: member) }
         case .down(let id) where !mayBeLost(id): overlay = NodePage(member: id)
         case .check:
             guard let outlier = problem.outlier.flatMap(member) else { return overlay = Guide(claims: health) }

@@ -11,17 +11,21 @@ struct Limit {
     var title: String
     var value: String
     var bound: String
-    /// In percent of the limit. nil: there is no limit, only a count.
+    /// In percent of the limit. nil: it is a count, or a time that only a bucket bounds.
     var share: Int?
     var member: String?
-    /// The highest value of each minute of the last hour, in percent of the limit.
+    /// The highest value of each minute of the last hour, in percent of a good one.
     var hour: [Int?] = []
     /// Replaces the figures: why there are none.
     var remark: String?
-    /// For a count: more than 0 needs attention.
+    /// A count is above 0, or an alert is about this figure.
     var isHigh = false
 
-    var slot: Slot { isHigh || share ?? 0 > Limit.warningShare ? share ?? 0 > Limit.criticalShare ? .bad : .warn : .ok }
+    /// - Parameter hasProblem: red needs a problem, so that no figure contradicts the headline.
+    func slot(hasProblem: Bool) -> Slot {
+        if hasProblem, share ?? 0 > Limit.criticalShare { return .bad }
+        return isHigh || share ?? 0 > Limit.warningShare ? .warn : .ok
+    }
 }
 
 extension OverviewScreen {
@@ -49,9 +53,9 @@ extension OverviewScreen {
             list.append(Limit(title: "unused space in it", value: "\(worst.percent) %", bound: "50 %", share: worst.percent * 2, member: worst.name))
         }
         list += [
-            latencyLimit("log fsync, p99", .walFsync, Thresholds.goodFsync),
-            latencyLimit("backend commit, p99", .backendCommit, Thresholds.commitStall),
-            latencyLimit("peer round trip, p99", .peerRoundTrip, Thresholds.roundTrip),
+            latencyLimit("log fsync, p99", .walFsync, Thresholds.goodFsync, .slowFsync),
+            latencyLimit("backend commit, p99", .backendCommit, Thresholds.commitStall, .slowCommit),
+            latencyLimit("peer round trip, p99", .peerRoundTrip, Thresholds.roundTrip, .slowPeers),
         ].compactMap(\.self)
         if let failure = cluster.metricsFailure {
             list.append(Limit(title: "latencies", value: "—", bound: "", remark: "no member shows its /metrics: \(failure). --metrics-endpoints names other addresses"))
@@ -59,7 +63,11 @@ extension OverviewScreen {
         return list + counts
     }
 
-    private func latencyLimit(_ title: String, _ source: LatencySource, _ level: TimeSpan) -> Limit? {
+    /// etcd reports only buckets, whose bounds are not measurements. So the figure has no share, and its alert decides
+    /// whether it is high.
+    private func latencyLimit(
+        _ title: String, _ source: LatencySource, _ level: TimeSpan, _ rule: Alert.Rule
+    ) -> Limit? {
         let limit = level.microseconds
         let figures = cluster.members.compactMap { member -> (name: String, p99: Int, isRough: Bool)? in
             guard let sum = latencySum(source, of: member.id, seconds: Self.minutes * 60),
@@ -76,9 +84,9 @@ extension OverviewScreen {
                 return keys.compactMap { latency.sum([$0], start..<start.advanced(by: 60))?.histogram.quantile(0.99) }.max()
             } : []
         return Limit(
-            title: title, value: (worst.isRough ? "≤" : "") + Format.milliseconds(worst.p99), bound: "\(limit / 1_000) ms",
-            share: max(1, Int(Double(worst.p99) * 100 / Double(limit))), member: worst.name,
-            hour: hour.map { $0.map { Int(Double($0) * 100 / Double(limit)) } })
+            title: title, value: (worst.isRough ? "≤" : "") + Format.milliseconds(worst.p99), bound: "ms",
+            member: worst.name, hour: hour.map { $0.map { Int(Double($0) * 100 / Double(limit)) } },
+            isHigh: problems.contains { $0.kind.rule == rule })
     }
 
     /// Events that should be rare, over the time for which they are known.
@@ -97,23 +105,34 @@ extension OverviewScreen {
         guard !rect.isEmpty else { return }
         let isWide = rect.columns >= 110, rows = rect.content.rows
         var shown = limits
+        let hasProblem = problems.contains { $0.severity > .note }
+        func rank(_ limit: Limit) -> Int { limit.share ?? (limit.isHigh ? Limit.warningShare : -1) }
         // Where not all have room, those that are nearest.
-        if shown.count > rows { shown = Array(shown.enumerated().sorted { ($1.element.share ?? -1, $0.offset) < ($0.element.share ?? -1, $1.offset) }.prefix(rows).map(\.element)) }
+        if shown.count > rows { shown = Array(shown.sorted { rank($0) > rank($1) }.prefix(rows)) }
         var columns: [Column<Limit>] = [
             Column("", isWide ? 24 : 20, rank: 0) { .text($0.title) }, Column("", isWide ? 10 : 8, .right, rank: 0) { .text($0.value, $0.isHigh ? .warn : .title, .bold) },
             Column("", isWide ? 16 : 10, rank: 0) { .text(($0.share == nil ? "" : "of ") + $0.bound, .dim) },
             Column("", 10, rank: 2, isFlexible: true) { limit in
                 guard let share = limit.share else { return .empty }
-                return .drawing { $0.gauge(min(100, share), of: 100, $1.column, $1.row, width: min(60, $1.columns), .ink(limit.slot)) }
+                let style = Style.ink(limit.slot(hasProblem: hasProblem))
+                return .drawing {
+                    $0.gauge(min(100, share), of: 100, $1.column, $1.row, width: min(60, $1.columns), style)
+                }
             },
-            Column("", 6, .right, rank: 1) { limit in limit.share.map { .text("\($0) %", limit.slot == .ok ? .dim : limit.slot) } ?? .empty },
+            Column("", 6, .right, rank: 1) { limit in
+                let slot = limit.slot(hasProblem: hasProblem)
+                return limit.share.map { .text("\($0) %", slot == .ok ? .dim : slot) } ?? .empty
+            },
             Column("", isWide ? 16 : 10, rank: 3) { limit in limit.member.map { .text("  " + $0, .dim) } ?? .empty },
         ]
         var facts = [Span("the worst member, last \(Self.minutes) minutes", .dim)]
         if SizeClass(bodyRect) == .large, shown.contains(where: { !$0.hour.isEmpty }) {
             columns.append(
                 Column("", 62, rank: 4) { limit in
-                    .drawing { $0.sparkline(limit.hour, $1.column, $1.row, width: 60, maximum: 100) { $0 > Limit.warningShare ? .slot(.warn) : .slot(.series1) } }
+                    let top = max(100, limit.hour.compactMap(\.self).max() ?? 0)
+                    return .drawing {
+                        $0.sparkline(limit.hour, $1.column, $1.row, width: 60, maximum: top) { _ in .slot(.series1) }
+                    }
                 })
             facts.append(Span("; the last hour beside it", .dim))
         }

@@ -33,12 +33,22 @@ struct OverviewLayout: Hashable {
     var limits = Rect.empty
     /// The members of an attached cluster, side by side.
     var details = Rect.empty
+    /// The members that a cluster without any response should have.
+    var expected = Rect.empty
     private var isSmall = false
 
-    var panels: [Rect] { [diagram, table, course, tree, stream, guide, election, events, limits, details] }
+    var panels: [Rect] { [expected, diagram, table, course, tree, stream, guide, election, events, limits, details] }
 
     /// The panel beside the diagram needs this width.
     private static let sideColumns = 40
+
+    /// No member has responded, so nothing else has data.
+    /// - Parameter lines: of the expected members and the advice.
+    init(silentBody body: Rect, lines: Int) {
+        var rest = body
+        expected = rest.takeTop(body.rows - lines >= 7 ? lines + 2 : body.rows)
+        events = rest
+    }
 
     /// A small window: the nodes directly below the sentence, and the events below them where they have room.
     /// - Parameter problems: rows below the table.

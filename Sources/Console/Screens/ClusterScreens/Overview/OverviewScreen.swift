@@ -140,6 +140,9 @@ struct OverviewScreen: Screen {
     }
 
     func layout(_ body: Rect) -> OverviewLayout {
+        if showsExpectedMembers {
+            return OverviewLayout(silentBody: body, lines: expectedLines(width: body.content.columns).count)
+        }
         var content = OverviewLayout.Content(members: cluster.members.count, prefersTable: state.prefersTable)
         if isSmall {
             let problems: Int = min(3, problemRows(width: body.columns - 4).count)

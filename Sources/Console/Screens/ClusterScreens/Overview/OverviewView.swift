@@ -35,6 +35,7 @@ extension OverviewScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
         if !isSmall { canvas.framedBelowColumns = .max }
+        drawExpectedMembers(&canvas, layout.expected)
         drawDiagram(&canvas, layout)
         drawNodes(&canvas, layout.table, isBelowDiagram: !layout.diagram.isEmpty)
         drawLimits(&canvas, layout.limits)
@@ -90,7 +91,7 @@ extension OverviewScreen {
             Column("LOG FSYNC", 9, .right, rank: 5) { row in
                 guard !row.isGone, let fsync = row.member.fsyncMicroseconds else { return .text(nil) }
                 let text = (row.member.isFsyncBound == true ? "≤" : "") + milliseconds(fsync)
-                return .text(text, fsync > Thresholds.goodFsync.microseconds ? .warn : .dim)
+                return .text(text, row.member.hasSlowFsync ? .warn : .dim)
             },
             Column("DATABASE", 8, .right, rank: 6, figure(\.limitedBytes, { Format.bytes(Int($0)) })),
             Column("UP", 7, .right, rank: 3, upTime),
@@ -127,9 +128,9 @@ extension OverviewScreen {
     }
 
     private func upTime(_ row: NodeRow) -> TableCell {
-        if let found = verdict[row.member.id], let since = found.since, !found.works || !found.isReached {
+        if let found = verdict[row.member.id], let age = found.age(at: now), !found.works || !found.isReached {
             let role = RoleLanes.text(found.state)
-            return .text("\(found.works ? "?" : role.glyph) \(Format.age(milliseconds: now - since))", found.works ? .warn : role.slot)
+            return .text("\(found.works ? "?" : role.glyph) \(age)", found.works ? .warn : role.slot)
         }
         return .text(row.member.startedAt.map { Format.age(milliseconds: now - $0) }, .dim)
     }

@@ -98,6 +98,9 @@ extension ElectionsScreen {
     }
 
     var invitation: [Span] {
+        if case .none = verdict.leadership, cluster.kind == .attached {
+            return [Span("No election has had a winner since this console attached.", .dim)]
+        }
         if mode == .readOnly { return [Span("Elections are drawn here when they happen.", .dim)] }
         let move = [Span("L", .key, .bold), Span(" transfers leadership", .dim)]
         return cluster.kind == .attached ? move : [Span("K", .key, .bold), Span(" kills the leader  ", .dim)] + move

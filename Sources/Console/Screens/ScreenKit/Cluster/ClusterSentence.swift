@@ -19,18 +19,22 @@ extension ClusterReader {
         return addingClients(to: Sentence(.neutral, "Connected through \(reached). \(leadText.text)", leadText.text))
     }
 
-    /// A program's own failover is the news for a minute, unless the cluster has a problem.
+    /// A program's own failover is the news for a minute, until something else happens.
     package func addingTakeover(to sentence: Sentence) -> Sentence {
-        guard let takeover = clients.locks.takeovers.last, now.since(takeover.at) < .minutes(1) else {
-            return sentence
-        }
+        guard let takeover = clients.locks.takeovers.last, now.since(takeover.at) < .minutes(1),
+            clients.locks.records.contains(where: { $0.name == takeover.lock && $0.holder != nil }),
+            (elections.pending ?? elections.elections.last)?.lostAt ?? .distantPast <= takeover.at
+        else { return sentence }
         let line = Sentence.Line(tone: .neutral, texts: takeover.texts)
-        guard problems.contains(where: { $0.severity > .note }) else {
-            var below = sentence.line
-            if below.tone == .good { below.tone = .neutral }
-            return Sentence(line: line, next: below)
+        let trouble = problems.filter { $0.severity > .note }
+        guard trouble.isEmpty else {
+            let isNewer = trouble.contains { $0.since ?? .distantPast > takeover.at }
+            return isNewer ? sentence : Sentence(line: sentence.line, facts: sentence.facts, next: line)
         }
-        return Sentence(line: sentence.line, facts: sentence.facts, next: line)
+        if headlineTroubles.contains(where: { $0.onset?.lowerBound ?? .distantPast > takeover.at }) { return sentence }
+        var below = sentence.line
+        if below.tone == .good { below.tone = .neutral }
+        return Sentence(line: line, next: below)
     }
 
     private func addingClients(to members: Sentence) -> Sentence {
@@ -145,16 +149,24 @@ extension ClusterReader {
         if problem.kind == .unanswered, let advice = cluster.attachAdvice {
             var line: Sentence.Line = Self.line(of: problem)
             line.texts.removeAll { $0.hasSuffix(advice) }
-            return Sentence(line: line, next: Sentence.Line(tone: .neutral, texts: [advice]))
+            // The Overview has room for a long command.
+            let texts = [advice, "This machine has settings of etcd. View 1 shows the command that uses them."]
+            let isLocal = cluster.survey?.localCommand != nil
+            return Sentence(line: line, next: Sentence.Line(tone: .neutral, texts: isLocal ? texts : [advice]))
         }
         // A member's fatal line does not fit behind the problem, and is its cause.
-        if case .down(let id) = problem.kind, let fatal = cluster.members.first(where: { $0.id == id })?.fatalLine {
+        if let quote = problem.quotes.first {
             var brief = problem
-            let quote = "\(name(of: id)) logged: \"\(fatal.text)\"."
-            brief.cause = problem.cause.replacing(" " + quote, with: "")
-            let end = Format.fittedTail(fatal.text, max(10, size.columns - 16))
-            let below = Sentence.Line(tone: .neutral, texts: [quote, "Its log: \(end)"])
+            brief.cause = problem.cause.replacing(" " + problem.quotes.joined(separator: " "), with: "")
+            let text = quote.drop { $0 != "\"" }.dropFirst().dropLast(2)
+            let short = "Log: " + Format.fittedMiddle(String(text), max(10, size.columns - 12))
+            let below = Sentence.Line(tone: .neutral, texts: [quote, short])
             return Sentence(line: Self.line(of: brief), facts: others(next.count), next: below)
+        }
+        if let command = problem.furtherLook, next.isEmpty {
+            let texts = ["To see more: \(command)", command, "View 6 has the next step."]
+            let below = Sentence.Line(tone: .neutral, texts: texts)
+            return Sentence(line: Self.line(of: problem), next: below)
         }
         return Sentence(line: Self.line(of: problem), facts: others(next.count - 1), next: next.first.map(Self.line))
     }
@@ -170,7 +182,9 @@ extension ClusterReader {
         let withRemedy = !problem.hasWayOut ? "\(problem.cause) \(problem.remedy)" : nil
         let isSplit = problem.cause.hasPrefix(Problem.splitText)
         let sides = isSplit ? String(problem.cause.dropFirst(Problem.splitText.count)) : nil
-        let texts = [withRemedy, problem.cause, sides, first, brief]
+        let effect = problem.kind.rule == .twoClusters ? problem.cause.split(separator: ". ").last : nil
+        let both = brief.flatMap { brief in effect.map { "\(brief) \($0)" } }
+        let texts = [withRemedy, problem.cause, sides, first, both, brief]
         return Sentence.Line(tone: problem.severity == .critical ? .bad : .warning, texts: texts.compactMap(\.self))
     }
 

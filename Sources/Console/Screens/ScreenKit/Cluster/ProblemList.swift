@@ -36,6 +36,8 @@ extension ClusterReader {
             switch problem.kind {
             case .corrupt, .noSpace, .check(.revisions, _), .check(.hashes, _): true
             case .noQuorum, .noLeader: cluster.kind == .attached
+            case .unanswered: !verdict.expected.isEmpty || !problem.quotes.isEmpty
+            case .check(.clusters, _): true
             case .down(let id), .cutOff(let id): cluster.kind == .attached && id == member?.id
             default: false
             }
@@ -65,6 +67,12 @@ extension Problem {
 }
 
 extension MemberState {
+    /// etcd's buckets double, so the real value may be half of a bound.
+    package var hasSlowFsync: Bool {
+        let least = (fsyncMicroseconds ?? 0) / (isFsyncBound == true ? 2 : 1)
+        return least > Thresholds.goodFsync.microseconds
+    }
+
     /// The bytes that defragmentation would free.
     package var holesBytes: Int64? {
         guard let size = dbSizeBytes, let used = dbSizeInUseBytes else { return nil }

@@ -37,9 +37,8 @@ extension ClusterReader {
         guard let found = verdict[member.id] else { return [] }
         let (_, label, slot) = RoleLanes.text(found.state)
         var rows: [(String, [Span])] = []
-        if let since = found.since, !found.works || !found.isReached {
+        if let age = found.age(at: now), !found.works || !found.isReached {
             let isOurs = cluster.kind == .playground && (found.state == .paused || found.state == .cutOff)
-            let age = Format.age(milliseconds: now - since)
             rows.append(
                 (found.standing == .leader ? "unreached" : label, [Span(isOurs ? "\(age) ago" : "\(age): \(found.reason ?? "no answer")", slot == .text ? .warn : slot)]))
         }

@@ -52,6 +52,10 @@ final class KubernetesTunnel: ConnectionRoute {
         var cluster = TunnelledCluster(endpoints: endpoints, way: tunnel)
         cluster.tls = try certificates(of: pods, in: files, at: endpoints, given)
         cluster.logs = pods.map { MemberLog(pod: $0, context: place.context) }
+        cluster.members = zip(pods, members).map { pod, member in
+            ConfiguredMember(
+                name: pod.memberName, endpoints: member.endpoints, peerURLs: pod.settings.peerURLs, hasNode: true)
+        }
         cluster.rootPassword = files[0].rootPassword()
         for (pod, member) in zip(pods, members) {
             guard let metrics = pod.settings.separateMetrics else { continue }

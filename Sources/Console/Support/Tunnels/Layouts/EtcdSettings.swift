@@ -16,6 +16,8 @@ package struct EtcdSettings {
     /// By etcd's names, without dashes.
     package private(set) var flags: [String: String]
     let environment: [String: String]
+    /// They are from the manifest of a static pod.
+    var isStaticPod = false
     /// The member's working directory.
     private let directory: String
 
@@ -93,14 +95,31 @@ package struct EtcdSettings {
         return Endpoint(host: host, port: port ?? Endpoint.defaultPort, isTLS: isTLS)
     }
 
-    /// The other members, if they use this member's client port. The settings only have their peer URLs.
-    var likelyEndpoints: [Endpoint] {
+    var peerURLs: [String] { ListText.words(flags["initial-advertise-peer-urls"] ?? "").filter(Variables.isKnown) }
+
+    /// The others in `--initial-cluster`. It has only their peer URLs, so they are assumed to use this member's client
+    /// port.
+    var otherMembers: [ConfiguredMember] {
         let own = endpoints
-        guard let first = own.first, !first.isLoopback else { return [] }
-        let peers = ListText.words(flags["initial-cluster"] ?? "").map { String($0.drop { $0 != "=" }.dropFirst()) }
-        let hosts = Set(Self.endpoints(peers).compactMap(\.host)).subtracting(own.compactMap(\.host))
-        return hosts.sorted().compactMap(first.moved(to:))
+        var members: [ConfiguredMember] = []
+        for entry in ListText.words(flags["initial-cluster"] ?? "").filter(Variables.isKnown) {
+            let name = String(entry.prefix { $0 != "=" })
+            let url = String(entry.dropFirst(name.count + 1))
+            guard name != self.name, !peerURLs.contains(url) else { continue }
+            if let known = members.firstIndex(where: { $0.name == name }) {
+                members[known].peerURLs.append(url)
+                continue
+            }
+            let host = Self.endpoints([url]).compactMap(\.host).first { !own.map(\.host).contains($0) }
+            let guess = own.first.flatMap { $0.isLoopback ? nil : host.flatMap($0.moved) }
+            members.append(ConfiguredMember(name: name, endpoints: guess.map { [$0] } ?? [], peerURLs: [url]))
+        }
+        return members
     }
+
+    var likelyEndpoints: [Endpoint] { otherMembers.flatMap(\.endpoints) }
+
+    var dataDirectory: String? { path("data-dir") }
 
     /// Where `/metrics` is, if `--listen-client-http-urls` has taken it off the client port.
     var separateMetrics: Endpoint? {

@@ -88,7 +88,9 @@ struct NodeSurvey {
         guard let pod = root.flatMap({ EtcdPod($0, source: source) }) else {
             throw failure("no container in \(path) runs etcd")
         }
-        return Member(settings: pod.settings, places: { [pod.pathOnNode($0)] })
+        var settings = pod.settings
+        settings.isStaticPod = true
+        return Member(settings: settings, places: { [pod.pathOnNode($0)] })
     }
 
     private func unit(_ text: String) throws(CommandFailure) -> (settings: EtcdSettings?, hidden: [String]) {

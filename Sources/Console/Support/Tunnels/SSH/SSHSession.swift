@@ -3,8 +3,8 @@ import QuarterdeckSystem
 
 /// One run of the user's ssh: a shell on the node, and the control socket of ssh, which opens further tunnels.
 ///
-/// The shell reads its commands from a pipe that only this process holds. So shell and ssh end with this process, however it ends. Confined to its owner, which may
-/// pass it on under a lock.
+/// The shell reads its commands from a pipe that only this process holds. So it ends with this process, however that
+/// ends. Confined to its owner, which may pass it on under a lock.
 final class SSHSession {
     private let process: TunnelProcess
     private let title: String
@@ -90,6 +90,9 @@ final class SSHSession {
         let said = reason ?? String(decoding: output, as: UTF8.self).split(whereSeparator: \.isNewline).last.map(String.init) ?? "it ended without a word"
         return said + (SSHSession.hint(said).map { ". " + $0 } ?? "")
     }
+
+    /// Whether a password, a passphrase or the acceptance of a host key may cure this failure.
+    static func needsPerson(_ failure: String) -> Bool { hint(failure) != nil }
 
     private static func hint(_ said: String) -> String? {
         if said.contains("Host key verification failed") { return "Run ssh to that host once and compare its key" }

@@ -9,7 +9,7 @@ struct TunnelFault: Error, CustomStringConvertible {
     var description: String
 }
 
-/// The way to all members through one node. Starts ssh again after it has ended, with growing delays.
+/// The way to the members through one node. Starts ssh again after it has ended, with growing delays.
 ///
 /// Each address gets a socket file in a folder that only this user may enter. ssh leads connections there on to the address, as the node sees it.
 final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
@@ -42,21 +42,25 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
     private var entranceCount = 0
     private var isKept = false
 
-    /// Connects, and returns when the node's shell has answered `question`. Starts no thread.
+    /// Starts ssh, and no thread. The first `session.ask` notices whether it has arrived.
     /// - Parameter asks: whether ssh may ask the person something.
-    init(_ node: TunnelAddress.SSHNode, asks: Bool, question: String) throws(CommandFailure) {
+    init(_ node: TunnelAddress.SSHNode, asks: Bool) throws(CommandFailure) {
         self.node = node
         folder = try SSHTunnel.makeFolder()
         queue = DispatchQueue(label: "tunnels to \(node.host)")
         control = folder + "/0"
-        let session = try SSHSession(node, control: control, asks: asks)
-        let report = try session.ask(question, seconds: asks ? nil : SSHSession.limitSeconds)
-        (self.session, firstReport, phase) = (session, report, .open(session))
+        session = try SSHSession(node, control: control, asks: asks)
+        phase = .open(session)
     }
 
     /// For questions to the node before the tunnel is used.
     let session: SSHSession
-    let firstReport: NodeReport
+
+    /// False while ssh is being started again.
+    var isOpen: Bool {
+        keep()
+        return !hasLost()
+    }
 
     /// Runs a command on the node through the first connection, or through a new one after that has ended.
     var command: [String] {

@@ -64,7 +64,7 @@ extension ClusterDiagram {
         guard facts.voters > 0, world.cluster.connection == .connected else { return [] }
         let needed = Span(" · \(facts.needed) of \(facts.voters) needed", .dim)
         if side.isEmpty, isStarting { return [Span("starting", .dim), needed] }
-        if facts.isOpen { return [Span("quorum not known from here", .warn), needed] }
+        if facts.isOpen || world.verdict.isOneSided { return [Span("quorum not known from here", .warn), needed] }
         if side.isEmpty, !facts.holds { return [Span("cannot write: no quorum", .bad, .bold), needed] }
         let names: String = nodes.filter { side.contains($0.id) }.map(\.name).joined(separator: " ")
         let who: String = names.cellWidth <= 20 ? names : Format.plural(Int64(side.count), "voter")
@@ -77,7 +77,8 @@ extension ClusterDiagram {
         case .unknown: return Span("leader not known", .warn)
         case .none: return Span("cannot write: no leader", .bad, .bold)
         case .member(let id) where !side.isEmpty && !world.verdict.quorum.isQuorum(around: id):
-            return Span("cannot write: the leader has no quorum", .bad, .bold)
+            let hasEnded = world.verdict[id]?.isMissing == true || world.verdict[id]?.isReached == false
+            return Span("cannot write: the leader \(hasEnded ? "is lost" : "has no quorum")", .bad, .bold)
         case .member, .unnamed: break
         }
         switch problem?.kind {
@@ -184,9 +185,8 @@ extension ClusterDiagram.Node {
             let isRecent = world.now.microseconds - sample.atMicroseconds < length / 2
             hearsLeader = isRunning && isRecent && sample.leader == world.leader?.id && left > length / 2
         }
-        guard !isRunning, let since = found?.since else { return }
+        guard !isRunning, let age = found?.age(at: world.now) else { return }
         let slot: Slot = RoleLanes.text(state).slot
-        let age: String = Format.age(milliseconds: world.now - since)
         let isKilled: Bool = world.faults.contains { $0.fault == .kill(member.id) }
         notes = (isKilled ? [Span("killed \(age) ago", slot)] : []) + [Span("for \(age)", slot)]
     }
@@ -200,10 +200,9 @@ extension ClusterDiagram.Node {
         let fsync = member.fsyncMicroseconds.map { (member.isFsyncBound == true ? "≤" : "") + Format.milliseconds($0) }
         // The leader measures it to its peers. Where it reports nothing, it is the round trip of our own request.
         let trip = world.leaderSample.map { world.roundTrip(member.id, $0.node) } ?? member.latencyMicroseconds
-        let isSlowDisk = member.fsyncMicroseconds ?? 0 > Thresholds.goodFsync.microseconds
         let isFar = trip ?? 0 >= Thresholds.highLatency.microseconds
         return [
-            figure("fsync", fsync.map { $0 + " ms" }, isHigh: isSlowDisk),
+            figure("fsync", fsync.map { $0 + " ms" }, isHigh: member.hasSlowFsync),
             figure("applied", member.applied.map { Format.count($0) }),
             figure("round trip", trip.map { Format.milliseconds($0) + " ms" }, isHigh: isFar),
             figure("database", member.limitedBytes.map { Format.bytes(Int($0)) }),

@@ -1,0 +1,103 @@
+import QuarterdeckMemberLogs
+import QuarterdeckModel
+
+/// Remembers the newest fatal line of each log, and its other trouble. Lines arrive in any order, since the past of a
+/// log is read beside its new lines. They may arrive before their member is listed, or is seen to be down.
+struct LogTracker: Sendable {
+    private enum Origin: Hashable, Sendable {
+        case node(MemberID)
+        case source(String)
+    }
+
+    private struct Log: Sendable {
+        var fatal: (line: FatalLine, writtenAt: Moment, receivedAt: Moment)?
+        var readyAt = Moment.distantPast
+        var loadedAt = Moment.distantPast
+        var starts: Set<Moment> = []
+        var peerError: PeerError?
+        var waitingAt: Moment?
+    }
+
+    /// A process may still respond for this long after its fatal line.
+    private static let exitDelay = TimeSpan.seconds(5)
+    /// One crash logs several fatal lines within this time.
+    private static let crashLength = TimeSpan.seconds(1)
+    /// etcd logs some errors ten times a second. Each new time would publish a new state.
+    private static let errorStep = TimeSpan.seconds(2)
+    /// The prober's interval is 5 s. An exact error that is not repeated gives way to a vague one.
+    private static let errorLife = TimeSpan.seconds(7)
+    private static let startLimit = 100
+
+    private var logs: [Origin: Log] = [:]
+
+    /// The names of the logs that have a fatal line.
+    var sources: [String] {
+        logs.compactMap { origin, log in
+            if case .source(let name) = origin, log.fatal != nil { name } else { nil }
+        }.sorted()
+    }
+
+    private func log(_ id: MemberID?, _ name: String) -> Log? { id.flatMap { logs[.node($0)] } ?? logs[.source(name)] }
+
+    /// A member that has loaded its data since, and still has its port, has passed the error and waits for a quorum.
+    func line(of id: MemberID?, named name: String, _ presence: Presence) -> FatalLine? {
+        guard let log = log(id, name), let fatal = log.fatal else { return nil }
+        return presence.state == .unknown && log.loadedAt > fatal.writtenAt ? nil : fatal.line
+    }
+
+    func trouble(of id: MemberID?, named name: String) -> LoggedTrouble? {
+        guard let log = log(id, name) else { return nil }
+        var trouble = LoggedTrouble()
+        trouble.peerError = log.peerError
+        trouble.starts = log.starts.count { $0 > log.readyAt }
+        let hasNotServed = log.loadedAt > log.readyAt
+        let signs = [log.waitingAt, hasNotServed ? log.peerError?.at : nil].compactMap(\.self)
+        trouble.waitingAt = signs.max().flatMap { $0 > log.readyAt ? $0 : nil }
+        return trouble == LoggedTrouble() ? nil : trouble
+    }
+
+    mutating func add(_ line: LogLine, at now: Moment) {
+        let origin = line.source.map { Origin.source($0) } ?? Origin.node(line.node)
+        var log = logs[origin] ?? Log()
+        defer { logs[origin] = log }
+        if line.isReady { log.readyAt = max(log.readyAt, line.at) }
+        if line.hasLoaded { log.loadedAt = max(log.loadedAt, line.at) }
+        if line.isStart { log.starts.insert(line.at) }
+        if log.starts.count > Self.startLimit, let oldest = log.starts.min() { log.starts.remove(oldest) }
+        if line.isWaiting { log.waitingAt = max(log.waitingAt ?? line.at, line.at) }
+        if let error = PeerError(line), log.peerError.map({ Self.replaces(error, $0) }) ?? true {
+            log.peerError = error
+        }
+        if line.isReady, let known = log.fatal, known.writtenAt <= line.at { log.fatal = nil }
+        guard let fatal = FatalLine(line), line.at >= log.readyAt else { return }
+        if log.fatal.map({ Self.replaces(fatal, at: line.at, $0.line, at: $0.writtenAt) }) ?? true {
+            log.fatal = (fatal, line.at, now)
+        }
+    }
+
+    private static func replaces(_ new: PeerError, _ old: PeerError) -> Bool {
+        let age = new.at.since(old.at)
+        return new.cause > old.cause ? age > errorLife.negated : age >= (new.cause == old.cause ? errorStep : errorLife)
+    }
+
+    /// Of the lines about one end, the member's own comes before its supervisor's, and one with a cause before one
+    /// without. Otherwise the first is nearest to the cause.
+    private static func replaces(_ new: FatalLine, at: Moment, _ old: FatalLine, at oldAt: Moment) -> Bool {
+        let isOneEnd = at.since(oldAt).magnitude < (new.isSupervisors == old.isSupervisors ? crashLength : exitDelay)
+        guard isOneEnd else { return at > oldAt }
+        func rank(_ line: FatalLine) -> Int {
+            guard line.isSupervisors else { return line.cause == nil ? 2 : 4 }
+            return line.cause == .outOfMemory ? 3 : 1
+        }
+        return rank(new) > rank(old)
+    }
+
+    /// Drops the line of a member that runs.
+    /// - Parameter member: its state before it was seen to run.
+    mutating func clear(_ member: MemberState, at now: Moment) {
+        for origin in [Origin.node(member.id), Origin.source(member.name)] {
+            guard let fatal = logs[origin]?.fatal else { continue }
+            if !member.isUp || now.since(fatal.receivedAt) > Self.exitDelay { logs[origin]?.fatal = nil }
+        }
+    }
+}

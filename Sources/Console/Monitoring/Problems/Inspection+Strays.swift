@@ -1,0 +1,93 @@
+import QuarterdeckModel
+
+// Processes that should be members of this cluster, and are not.
+extension Inspection {
+    private static let defaultPeerURL = "http://localhost:2380"
+
+    /// The members whose logs show now that a peer has another cluster ID.
+    private var mismatchWitnesses: [MemberVerdict] { verdict.members.filter { $0.peerError?.cause == .clusterID } }
+
+    /// The list of members shows only that it has not joined. It may run.
+    func notJoined(_ member: MemberState) -> Problem {
+        // A learner that was added in this console is waited for, and costs nothing.
+        let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true
+        let counts = member.role == .learner ? "" : " It counts as a voter already."
+        let undo = "If it will not come, remove it: D in Members."
+        var problem = Problem(
+            .notStarted(member.id), member.role == .learner && isExcused ? .note : .warning, subject: member.name,
+            cause: "\(member.name) was added and has not joined.\(counts)",
+            remedy: "Start it with the flags that Enter shows, or read its log if it runs. \(undo)")
+        let anew = "Stop it, and start it with an empty data directory and the flags that Enter shows."
+        if let witness = mismatchWitnesses.first {
+            problem.cause += " It runs with another cluster ID: \(witness.name) logs \"cluster ID mismatch\"."
+            problem.remedy = anew
+        } else if let found = verdict[member.id], found.needsRepair {
+            let fix = "Fix the error that it logged. Enter shows the flags that it needs."
+            problem.remedy = found.hasLostData ? anew : fix
+            return quoting([found], in: problem)
+        }
+        return problem
+    }
+
+    var strays: [Problem] { [foreignPeer ?? restoredAlone, formerMember].compactMap(\.self) }
+
+    /// Requests from another cluster that no probe has found.
+    private var foreignPeer: Problem? {
+        guard let witness = mismatchWitnesses.first, cluster.split == nil, cluster.members.allSatisfy(\.hasStarted)
+        else { return nil }
+        let name = witness.name
+        let fact = "\(name) logs \"cluster ID mismatch\""
+        guard cluster.members.count == 1 else {
+            return Problem(
+                .check(.clusters, [witness.id]), .warning, subject: name,
+                cause: "A member of another cluster has \(name) as its peer (\(fact)).",
+                remedy: "Find that process by the log of \(name), and stop it. If it should be a member, "
+                    + "add it again with an empty data directory.")
+        }
+        return Problem(
+            .check(.clusters, [witness.id]), .critical, subject: name,
+            cause: "\(name) is a cluster of its own, and another cluster has it as a member (\(fact)). "
+                + "Clients get the data of different clusters.",
+            remedy: "Attach to the other nodes too. If they have the right data, stop \(name), and replace it there.")
+    }
+
+    /// `snapshot restore` without the member flags makes a cluster of one, with etcd's default peer URL.
+    private var restoredAlone: Problem? {
+        guard cluster.split == nil, cluster.members.count == 1, let member = cluster.members.first,
+            member.peerURLs == [Self.defaultPeerURL],
+            let own = cluster.survey?.members.first(where: { $0.hasNode && $0.name == member.name })?.peerURLs.first,
+            own.hostPart != "localhost", !own.hostPart.hasPrefix("127.")
+        else { return nil }
+        return Problem(
+            .check(.endpoints, [member.id]), .warning, subject: member.name,
+            cause: "\(member.name) is a cluster of one, and its peer URL is not that of its settings. "
+                + "A restore without the member flags makes each node a cluster of its own.",
+            remedy: "If the cluster had other members, attach to all their nodes. Otherwise set the peer URL: "
+                + "etcdctl member update \(Format.hex(member.id)) --peer-urls \(own)")
+    }
+
+    private var formerMember: Problem? {
+        guard let expected = cluster.formerMember else { return nil }
+        let listed = names(cluster.members.map(\.name))
+        let problem = Problem(
+            .check(.endpoints, []), .warning, subject: expected.name, since: expected.presence.since,
+            cause: "\(expected.name) does not answer, and is not a member: the cluster has only \(listed).",
+            remedy: "If it should be one, add it (A in Members), and start it with an empty data directory. "
+                + "Otherwise remove etcd's settings from its node.")
+        return quoting([MemberVerdict(expected, at: now)], in: problem)
+    }
+}
+
+extension ClusterState {
+    /// A member that does not respond, and that the cluster does not list. The user has named its node, so it is not
+    /// only an old entry in the settings of another.
+    package var formerMember: ExpectedMember? {
+        guard let survey, !survey.nodes.isEmpty, !members.isEmpty, members.allSatisfy({ $0.peerURLs != nil }) else {
+            return nil
+        }
+        return survey.members.first { expected in
+            expected.hasNode && expected.presence.since != nil
+                && !members.contains { expected.isSame(name: $0.name, peerURLs: $0.peerURLs) }
+        }
+    }
+}
