@@ -110,6 +110,21 @@ import Testing
         }
     }
 
+    @Test func aLeaderWhoseLastLineIsItsVictoryHasAnAbsence() async throws {
+        let killer = "etcd.service: Main process exited, code=killed, status=9/KILL"
+        var night = Night(outage: 20_000, killer: nil)
+        let id = Night.ids[2]
+        night.log(2, 150_001, "\(id) became candidate at term 4")
+        night.log(2, 150_005, "\(id) became leader at term 4")
+        for member in 0..<3 {
+            night.supervisor(member, 160_123, killer)
+            night.start(member, at: 180_000 + 10 * member, term: 4)
+        }
+        night.elect(0, at: 181_123, term: 5)
+        let row = try await report(night.logs).document.elections.last
+        #expect(row?.cause == "majority lost: cp1 cp2 cp3 down" && row?.noLeaderAtLeast == 21_005_000)
+    }
+
     @Test func aMemberOfAnotherClusterDoesNotEndTheLogsWithoutALeader() async throws {
         var night = Night(outage: 20_000, killer: nil)
         night.log(2, 200_000, "\(Night.ids[2]) is starting a new election at term 3")

@@ -141,8 +141,10 @@ struct ElectionStory {
     }
 
     private func hasLoggedEnd(_ node: MemberID) -> Bool {
-        evidence.remarks(after: span.lowerBound).prefix { $0.at <= span.upperBound }
-            .contains { $0.node == node && [.restart, .ended].contains($0.kind) }
+        evidence.remarks(after: min(record.lostAfter ?? span.lowerBound, span.lowerBound)).prefix {
+            $0.at <= span.upperBound
+        }
+        .contains { $0.node == node && [.restart, .ended].contains($0.kind) }
     }
 
     /// A line that has a step of its own is not repeated. One from after the election does not prolong it.

@@ -51,11 +51,16 @@ package struct LoggedAbsence: Hashable, Sendable {
 }
 
 extension TermEnd {
+    /// Bounds the work for each of thousands of elections.
+    private static let earlierRemarks = 200
+
     /// The absences that the logs show between the leader's victory and that of its successor.
     var loggedAbsences: [LoggedAbsence] {
         let limit = end.later(by: ElectionEvidence.seriesLength)
-        let remarks = evidence.remarks(after: start).prefix { $0.at <= limit }
-        guard remarks.contains(where: { $0.kind == .lastLine }) else { return [] }
-        return LoggedAbsence.all(in: remarks).filter { $0.began.upperBound <= end }
+        let during = evidence.remarks(after: start).prefix { $0.at <= limit }
+        guard during.contains(where: { [.restart, .ended, .fatal, .stopSignal].contains($0.kind) }) else { return [] }
+        // The last line of a quiet member may be older than this term.
+        let remarks = evidence.remarks[..<during.endIndex].suffix(during.count + Self.earlierRemarks)
+        return LoggedAbsence.all(in: remarks).filter { $0.began.upperBound > start && $0.began.upperBound <= end }
     }
 }
