@@ -32,6 +32,25 @@ import Testing
         #expect(check.observer.cluster.backup == console.shown?.backup)
     }
 
+    /// A member has founded a cluster without users, and the login went to it.
+    @Test func endpointsThatRefuseTheLoginOfASmallerClusterAreAProblem() throws {
+        let given: [Endpoint] = try ["m1:2379", "m2:2379"].map { try Endpoint($0) }
+        var directory = Directory(given: given)
+        let only = KnownMember(id: 1, name: "m1", client: given[0], peer: "m1:2380")
+        directory.setMembers([only])
+        directory.setStatus(
+            .refused(Refusal(.rights, "etcdserver: user name is empty")), at: given[1], isForeign: false)
+        let member = ProbedMember(
+            known: only, endpointStatus: nil, silence: nil, page: nil, lastEndpoint: nil, isGiven: true,
+            rejectsToken: false)
+        var checks = RoundChecks()
+        for second in [0, 2] as [Int64] {
+            checks.beginRound(at: Moment(milliseconds: second * 1_000), excused: [])
+            IdentityChecks().check([member], directory, checksStrays: true, into: &checks)
+        }
+        #expect(checks.list.contains { $0.topic == .endpoints && $0.state == .fails })
+    }
+
     @Test func theOwnBackupIsFoundBehindOthersAndStaysInAnOutage() {
         let bench = ObserverBench(TroubleCase(), .console) { $0.backups = Source.allCases.reversed().map(backup) }
         bench.run(seconds: 3)

@@ -89,18 +89,20 @@ struct IdentityChecks: Sendable {
     }
 
     /// A given endpoint that is silent may be a forwarded port of a member. If there are more of those than members
-    /// without an endpoint, the cluster lacks a member that the user expects.
+    /// without an endpoint, the cluster lacks a member that the user expects. The same holds for one that refuses this
+    /// cluster's login: etcd 3.6 does not name its own cluster then.
     private func checkStrays(_ members: [ProbedMember], _ directory: Directory, into checks: inout RoundChecks) {
         let (ids, given) = (Set(members.ids), directory.given)
         let strays = directory.statuses.filter { probed in
-            guard given.contains(probed.endpoint), probed.silence != nil else { return false }
+            let isUnnamed = probed.response.refusal?.isAboutUser == true && probed.member == nil
+            guard given.contains(probed.endpoint), probed.silence != nil || isUnnamed else { return false }
             guard !strangers.contains(where: { $0.endpoint == probed.endpoint }) else { return false }
             if let owner = owners[probed.endpoint], ids.contains(owner) || checks.excused.contains(owner) {
                 return false
             }
             return !members.contains { $0.known.advertises(probed.endpoint) }
         }
-        guard let reason = strays.first?.silence?.reason else { return }
+        guard let reason = strays.first.flatMap({ $0.silence?.reason ?? $0.refusal }) else { return }
         let uncovered = members.count { member in
             !given.contains { owners[$0] == member.id || member.known.advertises($0) }
         }
