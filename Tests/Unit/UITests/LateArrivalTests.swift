@@ -165,9 +165,11 @@ import Testing
             session.tell(ClientScript.news(of: cluster))
         }
         for (index, replica) in replicas.enumerated() {
-            step { replica.grant(Int64(index + 10), seconds: 60) }
+            step { replica.grant(Int64(index + 10), seconds: 600) }
             step { replica.put("/db/" + String(index + 10, radix: 16), lease: Int64(index + 10)) }
         }
+        // A lock around short work has no takeovers.
+        for _ in 0..<40 { step {} }
         step { replicas[0].delete("/db/a") }
         #expect(session.screen.contains("db 12 took"), "\(session.screen)")
         step { replicas[1].delete("/db/b") }
