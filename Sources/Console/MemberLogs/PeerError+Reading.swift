@@ -1,8 +1,8 @@
 import QuarterdeckModel
 
 extension PeerError {
-    /// Takes the lines of etcd's prober, which dials each peer every 5 s. A line about a rejected connection may be about
-    /// this console's own probe of the certificates.
+    /// Takes the lines of etcd's prober, which dials each peer every 5 s. A line about a rejected connection may be
+    /// about this console's own probe of the certificates.
     package init?(_ line: LogLine) {
         let text = line.text
         guard line.level >= .warning else { return nil }
