@@ -62,14 +62,22 @@ extension ConnectionOptions {
     /// The settings for the client library. Opens a tunnel if the endpoints ask for one, unless it is open: that takes some seconds at worst, and never asks the
     /// person anything.
     package func configuration() throws -> ClientConfiguration {
+        let configuration = try uncheckedConfiguration()
+        if let tunnel = try TunnelAddress.only(in: endpoints) {
+            try Tunnels.requireOneCluster(tunnel, givenToTunnel, configuration)
+        }
+        return configuration
+    }
+
+    private func uncheckedConfiguration() throws -> ClientConfiguration {
         guard let tunnel = try TunnelAddress.only(in: endpoints) else { return configuration(for: try endpoints.flatMap { try ClientConfiguration($0).endpoints }) }
         let cluster = try Tunnels.cluster(tunnel, givenToTunnel) { configuration(through: $0) }
         return configuration(through: cluster)
     }
 
-    /// The same for the console and its tools, which must see a restarted member that has no quorum.
+    /// The same for the console and its tools, which must see a restarted member that has no quorum, or two clusters.
     package func configurationForMembers() throws -> ClientConfiguration {
-        var configuration = try configuration()
+        var configuration = try uncheckedConfiguration()
         configuration.acceptsOldState = true
         configuration.userAgent = LedgerReader.userAgent
         return configuration
@@ -90,7 +98,7 @@ extension ConnectionOptions {
     package func openTunnelInBackground() async throws {
         guard endpoints.contains(where: TunnelAddress.isMeant) else { return }
         try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-            startThread { continuation.resume(with: Result { _ = try configuration() }) }
+            startThread { continuation.resume(with: Result { _ = try uncheckedConfiguration() }) }
         }
     }
 

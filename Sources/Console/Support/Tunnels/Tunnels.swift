@@ -24,10 +24,11 @@ package enum Tunnels {
 
     /// Opened once, while others wait for it.
     private final class Entry: @unchecked Sendable {
-        // @unchecked: `cluster` and `hasAsked` are only touched under the lock.
+        // @unchecked: the variables are only touched under the lock.
         let lock = ThreadLock()
         var cluster: TunnelledCluster?
         var hasAsked = false
+        var isOneCluster = false
     }
 
     private static let entries = Mutex<[Name: Entry]>([:])
@@ -65,15 +66,57 @@ package enum Tunnels {
         return cluster
     }
 
+    /// Refuses `ssh://` nodes whose members do not list each other. A member that was started with
+    /// `--force-new-cluster` keeps its cluster ID, so only the lists show that. Call it after `cluster`.
+    package static func requireOneCluster(
+        _ address: TunnelAddress, _ given: Given, _ settings: ClientConfiguration
+    ) throws(CommandFailure) {
+        let entry = entry(address, given)
+        entry.lock.lock()
+        defer { entry.lock.unlock() }
+        let named = entry.cluster?.members.filter(\.hasNode) ?? []
+        guard case .nodes = address, named.count > 1, !entry.isOneCluster else { return }
+        var settings = settings
+        settings.acceptsOldState = true
+        let lists = named.map { memberList(at: $0.endpoints, settings, within: .seconds(1)) }
+        if let (one, other) = strangers(among: named, lists: lists) {
+            throw CommandFailure(
+                description: "\(one) does not list \(other) as a member, so these nodes may be two clusters. "
+                    + "Name only the nodes of one, or attach the console to all of them to see the difference")
+        }
+        entry.isOneCluster = true
+    }
+
+    /// - Parameter lists: the client addresses that each member lists. nil: it has not responded.
+    static func strangers(among members: [ConfiguredMember], lists: [[Endpoint]?]) -> (String, String)? {
+        // A member that advertises other addresses than its settings suggest cannot be looked for.
+        let known = zip(members, lists).compactMap { member, list in
+            list.flatMap { $0.contains(where: member.endpoints.contains) ? (member, $0) : nil }
+        }
+        for (one, list) in known {
+            for (other, _) in known where !list.contains(where: other.endpoints.contains) {
+                return (one.name, other.name)
+            }
+        }
+        return nil
+    }
+
+    /// The client addresses of all members. nil: no endpoint has responded in time.
+    private static func memberList(at endpoints: [Endpoint], _ settings: ClientConfiguration, within limit: TimeSpan)
+        -> [Endpoint]?
+    {
+        var settings = settings
+        settings.endpoints = endpoints
+        guard !endpoints.isEmpty, let client = try? EtcdClient(configuration: settings) else { return nil }
+        return client.advertisedURLs(within: limit).map(EtcdSettings.endpoints)
+    }
+
     /// The first node's own member decides. The other members of its settings may have become other clusters.
     private static func advertisedEndpoints(
         of cluster: inout TunnelledCluster, _ settings: ClientConfiguration
     ) -> [Endpoint] {
         func ask(_ endpoints: [Endpoint], within limit: TimeSpan) -> [Endpoint]? {
-            var settings = settings
-            settings.endpoints = endpoints
-            guard !endpoints.isEmpty, let client = try? EtcdClient(configuration: settings) else { return nil }
-            return client.advertisedURLs(within: limit).map(EtcdSettings.endpoints)
+            memberList(at: endpoints, settings, within: limit)
         }
         guard !cluster.nodes.isEmpty else { return ask(cluster.endpoints, within: .seconds(2)) ?? [] }
         let own = cluster.members[0].endpoints
