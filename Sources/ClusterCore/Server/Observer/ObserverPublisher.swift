@@ -32,6 +32,9 @@ struct ObserverNews: Sendable {
 struct ObserverPublisher {
     /// Between two pictures while the log moves.
     static let busyInterval = TimeSpan.milliseconds(100)
+    /// The same until it has moved by `busyEntries`. A picture costs an observer more than a write costs the node.
+    static let slowInterval = TimeSpan.milliseconds(500)
+    private static let busyEntries = 4
     /// Between two pictures when something changed that people wait for, such as a role.
     static let urgentInterval = TimeSpan.milliseconds(10)
     static let quietInterval = TimeSpan.seconds(1)
@@ -51,7 +54,7 @@ struct ObserverPublisher {
     private var lastPicture = Instant.zero
     private var isUrgent = false
     private var published: ReplicaProgress?
-    private var hasMoved = false
+    private var interval = ObserverPublisher.quietInterval
     /// How far slow motion has set the node's clock behind. Reports keep the real pace, and have real times.
     var lag = TimeSpan.zero
 
@@ -139,7 +142,7 @@ struct ObserverPublisher {
     }
 
     private var pictureDue: Instant {
-        lastPicture + (isUrgent ? Self.urgentInterval : hasMoved ? Self.busyInterval : Self.quietInterval)
+        lastPicture + (isUrgent ? Self.urgentInterval : interval)
     }
 
     /// The news for each loop that wants some, at most one a loop.
@@ -148,13 +151,18 @@ struct ObserverPublisher {
         budget: MemoryBudget? = nil, status: () -> ReplicaStatus
     ) -> [(loop: UInt8, news: ObserverNews)] {
         guard isObserved else { return [] }
-        if progress != published { hasMoved = true }
+        if progress != published {
+            let isBusy = published.map { $0.applied.distance(to: progress.last) >= Self.busyEntries } ?? true
+            interval = min(interval, isBusy ? Self.busyInterval : Self.slowInterval)
+        }
         var news = ObserverNews(life: life)
         if now + lag >= pictureDue || !newLoops.isEmpty {
             news.picture = ObservedPicture(at: now, wallMicroseconds: wallMicroseconds, status: status(), stages: stages.take())
             news.picture?.memory = budget?.figures
             news.picture?.lag = lag
-            (lastPicture, published, isUrgent, hasMoved) = (now + lag, progress, false, false)
+            // The commit that follows an election must not wait.
+            interval = isUrgent ? Self.busyInterval : Self.quietInterval
+            (lastPicture, published, isUrgent) = (now + lag, progress, false)
         }
         if fresh.isEmpty, news.picture == nil { return [] }
         news.events = fresh
