@@ -34,18 +34,6 @@ extension Moment {
     public var bounded: Moment { Moment(microseconds: microseconds.clamped(to: Bounds.microseconds)) }
 }
 
-extension LatencyHistogram {
-    /// A histogram whose bounds do not ascend is invalid and becomes empty.
-    public var bounded: LatencyHistogram {
-        guard !boundsMicroseconds.isEmpty, zip(boundsMicroseconds, boundsMicroseconds.dropFirst()).allSatisfy({ $0 < $1 }), boundsMicroseconds[0] >= 0,
-              boundsMicroseconds.last! <= Int(Bounds.spanMicroseconds.upperBound) else { return LatencyHistogram() }
-        var result = self
-        result.counts = counts.map { $0.clamped(to: Bounds.count) }
-        result.sumMicroseconds = sumMicroseconds.clamped(to: 0...Bounds.spanMicroseconds.upperBound)
-        return result
-    }
-}
-
 extension RaftEvent {
     public var bounded: RaftEvent {
         func span(_ span: TimeSpan) -> TimeSpan { span.clamped(to: .zero ... .microseconds(Bounds.spanMicroseconds.upperBound)) }

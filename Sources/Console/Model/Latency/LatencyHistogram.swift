@@ -1,4 +1,5 @@
 import Algorithms
+import Base
 import QuarterdeckLedger
 
 /// Counts by latency in fixed buckets. Histograms can be added and drawn as a column of a heat map without losing
@@ -25,6 +26,24 @@ public struct LatencyHistogram: Hashable, Codable, Sendable {
             let used = newValue.prefix(boundsMicroseconds.count + 1).trimming { $0 == 0 }
             (filled, first) = (Array(used), used.isEmpty ? 0 : used.startIndex)
         }
+    }
+
+    /// A histogram whose bounds do not ascend is invalid and becomes empty.
+    public var bounded: LatencyHistogram {
+        guard !isRough || hasValidBounds else { return LatencyHistogram() }
+        var result = self
+        // Each sample of a node has several histograms, and few of their buckets are filled.
+        if first + filled.count > boundsMicroseconds.count + 1 || !filled.allSatisfy(Bounds.count.contains) {
+            result.counts = counts.map { $0.clamped(to: Bounds.count) }
+        }
+        result.sumMicroseconds = sumMicroseconds.clamped(to: 0...Bounds.spanMicroseconds.upperBound)
+        return result
+    }
+
+    private var hasValidBounds: Bool {
+        guard let least = boundsMicroseconds.first, let most = boundsMicroseconds.last else { return false }
+        return least >= 0 && most <= Int(Bounds.spanMicroseconds.upperBound)
+            && boundsMicroseconds.adjacentPairs().allSatisfy { $0 < $1 }
     }
 
     public var total: Int { filled.reduce(0, +) }
