@@ -19,7 +19,7 @@ struct Quarterdeck: ParsableCommand {
         abstract: "A terminal console for etcd, with an etcd-compatible engine inside.",
         discussion: """
             Without a subcommand it starts a playground: three nodes on this machine, in a temporary directory, that \
-            etcdctl can also connect to.
+            etcdctl can also connect to. Without any argument, a sample shop runs on them.
 
             Examples:
               quarterdeck playground -- ./orders-api          # a cluster for your program

@@ -68,4 +68,5 @@ public struct ReceivedEvent: Hashable, Sendable {
 extension Key {
     /// The canary and the workload write below it.
     package static let consolePrefix = "/quarterdeck/"
+    package static let canaryPrefix = consolePrefix + "canary/"
 }

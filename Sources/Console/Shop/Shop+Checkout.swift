@@ -5,7 +5,7 @@ import Synchronization
 extension Shop {
     static let rateKey = "/shop/config/prod/checkout/rate"
     /// Orders a second.
-    static let defaultRate = 5.0
+    static let defaultRate = 2.0
     /// With this limit, at most 6,000 orders exist at a time.
     static let highestRate = 200.0
 

@@ -3,7 +3,7 @@ import Client
 // Two schedulers elect a leader, and only the leader runs the jobs.
 extension Shop {
     static let historyKey = "/shop/config/prod/scheduler/keep_revisions"
-    /// More than two hours at the default rate.
+    /// More than five hours at the default rate.
     static let defaultHistory: Int64 = 50_000
     private static let historyLimits: ClosedRange<Int64> = 100...1_000_000
 

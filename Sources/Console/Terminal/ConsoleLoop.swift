@@ -200,6 +200,7 @@ package final class ConsoleLoop {
 
     private func finishUpdate(_ commands: [Command]) {
         if model.isSettled { (deadline, isAnimated) = (model.nextDeadline, model.isAnimated) }
+        pacer.isMoving = isAnimated || model.world.isInSlowMotion
         carryOut(commands)
     }
 

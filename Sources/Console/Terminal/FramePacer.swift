@@ -20,12 +20,14 @@ package struct FramePacer {
         static let longest: Int64 = 1_000_000_000
     }
 
-    /// Frames for data get a twentieth of a core.
-    private static let timePerCost: Int64 = 20
+    /// Frames for data get a twentieth of a core, and those of a moving picture a third.
+    private var timePerCost: Int64 { isMoving ? 3 : 20 }
     /// They may use the share of this time in advance, so that the answers to a key are drawn without delay.
     private static let burst: Int64 = 2_000_000_000
 
     package var isFocused = true
+    /// The user has asked for slow motion or a replay.
+    package var isMoving = false
     /// Data are waiting for the thread. They get its time, apart from one frame a second.
     package var hasBacklog = false
     private var reason: Reason?
@@ -55,7 +57,7 @@ package struct FramePacer {
             lastInputStart = start
             spentUntil = start
         } else {
-            spentUntil = min(max(spentUntil, start) + cost * Self.timePerCost, end + Self.burst + Interval.longest)
+            spentUntil = min(max(spentUntil, start) + cost * timePerCost, end + Self.burst + Interval.longest)
         }
         (lastStart, lastEnd) = (start, end)
         reason = nil

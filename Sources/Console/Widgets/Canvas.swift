@@ -25,7 +25,7 @@ package struct Canvas {
     package private(set) var clip: Rect
     /// Panels that are narrower than this have a frame, since another one is beside them.
     package var framedBelowColumns = 0
-    private let audit: DrawingAudit?
+    let audit: DrawingAudit?
 
     package init(size: Size, audit: DrawingAudit? = nil) {
         self.audit = audit
@@ -152,6 +152,7 @@ package struct Canvas {
     package mutating func panel(_ rect: Rect, isFocused: Bool = false, title: [Span], right: [Span] = [], keys: [Span] = []) -> Rect {
         guard !rect.isEmpty else { return .empty }
         let place = rect.content, width = min(title.cellWidth, place.columns)
+        audit?.room.panels.append(place.intersection(clip))
         let isFramed = rect.columns < framedBelowColumns && rect.rows > 1
         if isFramed { frame(rect, isFocused ? .heavy : .light, .ink(isFocused ? .focus : .border), hasTop: false) }
         spans(title, place.column, rect.row, width: width)

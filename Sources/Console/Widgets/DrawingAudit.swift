@@ -1,6 +1,9 @@
-/// Notices text that a later drawing spoils. Tests give one to the canvas; the program does not.
+/// Notices text that a later drawing spoils, and content that lacks room beside free room. Tests give one to the
+/// canvas; the program does not.
 package final class DrawingAudit {
     package private(set) var faults: [String] = []
+
+    package var room = RoomAudit()
 
     package init() {}
 

@@ -66,6 +66,20 @@ public struct Rect: Hashable, Sendable {
         return Rect(column: column, row: row, columns: columns, rows: n)
     }
 
+    /// Cuts off the upper of two panels. It has its `usual` rows, unless one of the two lacks rows that the other would
+    /// leave blank. A rest that is too low for a panel goes with it.
+    /// - Parameters:
+    ///   - wanted: the rows that its content fills, with its title and last row.
+    ///   - below: the same for the rest. A stream fills any number.
+    package mutating func takeTop(_ usual: Int, wanted: Int, below: Int = .max / 2) -> Rect {
+        let left = rows - max(below, Rect.leastPanelRows)
+        let count = max(Rect.leastPanelRows, min(max(usual, min(wanted, left)), max(wanted, left)))
+        return takeTop(rows - count < Rect.leastPanelRows ? rows : count)
+    }
+
+    /// A title, one row of content, and the last row.
+    private static let leastPanelRows = 3
+
     package mutating func takeBottom(_ count: Int) -> Rect {
         let n = min(max(0, count), rows)
         rows -= n

@@ -20,6 +20,8 @@ package struct Sentence: Hashable, Sendable {
     package var facts: [[Span]] = []
     /// The next problem, or more about the same. It is quiet unless it has a tone.
     package var next: Line?
+    /// A second row without other text has the first of these that fits.
+    package var offers: [[Span]] = []
 
     package init(line: Line, facts: [[Span]] = [], next: Line? = nil) {
         self.line = line
@@ -70,6 +72,8 @@ extension Canvas {
             let look = next.tone.look, text = next.texts.first { $0.cellWidth <= place.columns } ?? next.texts.last ?? ""
             spans([look.mark], rect.column, rect.row + 1)
             self.text(text, place.column, rect.row + 1, width: place.columns, .ink(next.tone == .neutral ? .dim : look.slot))
+        } else if let offers = sentence.offers.first(where: { $0.cellWidth <= place.columns }) {
+            spans(offers, place.column, rect.row + 1)
         }
     }
 }

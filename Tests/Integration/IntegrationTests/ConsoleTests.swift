@@ -94,7 +94,7 @@ extension Integration.ConsoleTests {
         }
         try terminal.wait("a new leader", seconds: 30) { $0.leaderRow.map { $0 != leader } ?? false }
         let heir = try #require(terminal.screen.leaderRow)
-        try terminal.wait("the election in the headline") { $0.text.contains("\(heir) leads term") && $0.text.contains("after \(leader)") }
+        try terminal.wait("the election in the headline") { $0.text.contains("\(heir) took over from \(leader)") }
         try await ctl("put", "after", "the failover")
         terminal.send("R")
         try terminal.wait("\(leader) back", seconds: 30) {

@@ -263,9 +263,9 @@ extension Integration.ShopTests {
     @Test func aNewcomerFollowsTheScreenToTheBug() async throws {
         let console = try PlaygroundConsole(nodes: 3)
         let terminal = console.terminal
-        try terminal.wait(for: "run a sample shop")
+        try terminal.wait(for: "start a sample shop")
         terminal.send("Z")
-        try terminal.wait(for: "edit \(rateKey)", seconds: 60)
+        try terminal.wait(for: "the shop runs", seconds: 60)
         terminal.send("2")
         try terminal.wait("the rate, selected") { $0.isSelected("rate") }
         terminal.send("#")
@@ -279,6 +279,36 @@ extension Integration.ShopTests {
         try terminal.wait(for: "No program talks to the cluster now", seconds: 60)
         terminal.send("Z")
         try terminal.wait(for: "5 programs make", seconds: 60)
+        terminal.signal(SIGTERM)
+        try console.expectEnd(status: 143)
+    }
+
+    @Test func aBareStartKeepsTheShopOutOfTheUsersDirectory() async throws {
+        let scratch = try Scratch()
+        let variables = ["QUARTERDECK_DATA_DIR": scratch.file("kept")]
+        let console = try PlaygroundConsole(nodes: 1, environment: variables, isBare: true)
+        try console.terminal.wait("a healthy node without keys", seconds: 60) {
+            $0.text.contains("Healthy") && $0.text.contains("No keys yet.")
+        }
+        #expect(console.terminal.screen.text.contains("Z start a sample shop"))
+        console.terminal.signal(SIGTERM)
+        try console.expectEnd(status: 143)
+    }
+
+    /// The kill follows the key for slow motion at once, and must not overtake it while the shop stops.
+    @Test func theShopRestsDuringSlowMotionAndEndsForTheCourse() async throws {
+        let console = try PlaygroundConsole(nodes: 3, isBare: true)
+        let terminal = console.terminal
+        try terminal.wait(for: "the sample shop runs", seconds: 60)
+        terminal.send("SK")
+        try terminal.wait(for: "runs out first", seconds: 60)
+        #expect(terminal.screen.text.contains("rests during slow motion"))
+        terminal.send("H")
+        try terminal.wait("the programs again", seconds: 60) { $0.text.contains("★") }
+        terminal.send("\u{e}y")
+        try terminal.wait("the first lesson", seconds: 60) { $0.text.contains(#/━ 1/\d+/#) }
+        terminal.send("#")
+        try terminal.wait(for: "No program talks to the cluster now", seconds: 60)
         terminal.signal(SIGTERM)
         try console.expectEnd(status: 143)
     }

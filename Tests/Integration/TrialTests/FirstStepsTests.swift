@@ -46,7 +46,7 @@ private final class Tourist {
     private var warnings = TourWarnings()
 
     init(columns: Int, rows: Int, nodes: Int) throws {
-        console = try PlaygroundConsole(nodes: nodes, columns: columns, rows: rows)
+        console = try PlaygroundConsole(nodes: nodes, columns: columns, rows: rows, isBare: true)
         stalls = StallDetector(syncing: console.scratch.file("stalls"))
     }
 

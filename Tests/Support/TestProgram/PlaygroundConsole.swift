@@ -12,18 +12,21 @@ struct PlaygroundConsole {
     let temporary: String
     let scratch: Scratch
 
+    /// - Parameter isBare: the program gets no argument. Variables choose its nodes and ports.
     init(
         nodes: Int, basePort givenPort: Int? = nil, more: [String] = [], environment: [String: String] = [:],
-        columns: Int = 120, rows: Int = 36
+        columns: Int = 120, rows: Int = 36, isBare: Bool = false
     ) throws {
         scratch = try Scratch()
         temporary = scratch.file("tmp")
         try FileManager.default.createDirectory(atPath: temporary, withIntermediateDirectories: true)
         basePort = try givenPort ?? TestPorts.base(nodes)
         nodeCount = nodes
+        var variables = ["TMPDIR": temporary, "HOME": scratch.path]
+        if isBare { variables.merge(["QUARTERDECK_NODES": "\(nodes)", "QUARTERDECK_BASE_PORT": "\(basePort)"]) { $1 } }
+        let arguments = isBare ? [] : ["playground", "--nodes", "\(nodes)", "--base-port", "\(basePort)"] + more
         terminal = try PseudoTerminal(
-            [Checkout.program, "playground", "--nodes", "\(nodes)", "--base-port", "\(basePort)"] + more,
-            environment: ["TMPDIR": temporary, "HOME": scratch.path].merging(environment) { $1 }, columns: columns,
+            [Checkout.program] + arguments, environment: variables.merging(environment) { $1 }, columns: columns,
             rows: rows)
         modesBefore = terminal.lineModes
     }

@@ -42,11 +42,11 @@ import Testing
     @Test(arguments: GoldenTests.sizes) func screensAreAsRecorded(size: Size) {
         let name = "\(size.columns)x\(size.rows)"
         var partly = Self.members(size, Self.peerPort)
-        expectGolden(partly.screen, "claims-not-checked-\(name)")
+        expectGolden(partly, "claims-not-checked-\(name)")
         partly.type("c")
-        expectGolden(partly.screen, "claims-page-\(name)")
+        expectGolden(partly, "claims-page-\(name)")
         let text = "the members' data differ: n1 has revision 9, n2 and n3 have revision 59"
-        expectGolden(Self.members(size, (.revisions, .fails, [0], text)).screen, "claims-data-differ-\(name)")
+        expectGolden(Self.members(size, (.revisions, .fails, [0], text)), "claims-data-differ-\(name)")
     }
 
     @Test(arguments: [40, 50, 60, 80, 100, 120, 200]) func greenNamesWhatWasNotCheckedAtEveryWidth(columns: Int) {

@@ -12,10 +12,9 @@ import Testing
 @Suite struct DiagramTests {
     private static let small = Size(columns: 80, rows: 24)
 
-    /// n3 leads, and the first hints are gone.
+    /// n3 leads.
     private static func open(nodes: Int, _ size: Size = small, glyphs: GlyphSet = .unicode) -> Session {
         var session = Session(size, glyphs: glyphs)
-        session.model.screens[OverviewScreen.self].isTouched = true
         session.tell(.cluster(Sample.cluster(now: session.model.now, nodes: nodes)))
         return session
     }

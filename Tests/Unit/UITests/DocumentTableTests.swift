@@ -43,7 +43,7 @@ import Testing
     }
 
     @Test(arguments: GoldenTests.sizes) func screenIsAsRecorded(size: Size) {
-        expectGolden(Self.opened(seed: 1, size).0.screen, "documents-\(size.columns)x\(size.rows)")
+        expectGolden(Self.opened(seed: 1, size).0, "documents-\(size.columns)x\(size.rows)")
     }
 
     @Test func theTableFollowsChangedNewAndBrokenFields() throws {

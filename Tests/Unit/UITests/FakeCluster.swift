@@ -195,6 +195,7 @@ struct FakeCluster {
 struct Session {
     var model: Model
     var cluster: FakeCluster
+    private var previewIDs: Set<WatchID> = []
 
     init(_ size: Size = Size(columns: 80, rows: 24), kind: ClusterState.Kind = .playground, mode: WriteMode = .readWrite, isReadOnly: Bool = false, glyphs: GlyphSet = .unicode, state: ClusterState? = nil) {
         cluster = FakeCluster()
@@ -213,7 +214,7 @@ struct Session {
         commands.filter { command in
             switch command {
             case .followKeys, .loadNames, .preview: false
-            case .openWatch(let id, _, _), .closeWatch(let id): id.number < 1 << 30
+            case .openWatch(let id, _, _), .closeWatch(let id): !previewIDs.contains(id)
             default: true
             }
         }
@@ -222,6 +223,8 @@ struct Session {
 
     /// Runs an action and everything that follows from it.
     mutating func act(_ action: Action, at time: Moment? = nil) {
+        if case .key(let key) = action { checkSelections(takenBy: key) }
+        defer { if let id = model.watch.previewID { previewIDs.insert(id) } }
         var queue = update(&model, action, at: time ?? model.now)
         while !queue.isEmpty {
             let events = cluster.carryOut(queue.removeFirst()) + cluster.takeChanges()
@@ -256,10 +259,12 @@ struct Session {
     mutating func type(_ text: String) { for character in text { act(.key(character == "\n" ? KeyPress(.enter) : character == "\t" ? KeyPress(.tab) : KeyPress(character))) } }
 
     /// Every screen that a test looks at is checked for text over text, and for numbers that are cut.
-    var grid: CellGrid {
+    var grid: CellGrid { auditedGrid.grid }
+
+    var auditedGrid: (grid: CellGrid, audit: DrawingAudit) {
         let audit = DrawingAudit(), grid = drawing(of: model, audit: audit)
         for fault in audit.faults { Issue.record("\(grid.size.columns)x\(grid.size.rows): \(fault)") }
-        return grid.shown(in: model.glyphs)
+        return (grid.shown(in: model.glyphs), audit)
     }
     var screen: String { grid.lines.joined(separator: "\n") }
 }

@@ -16,7 +16,7 @@ import Testing
 
     private func compare(_ scene: Scene, _ size: Size) {
         let session = Scene.play(scene, size)
-        expectGolden(session.screen, "\(scene.rawValue)-\(size.columns)x\(size.rows)")
+        expectGolden(session, "\(scene.rawValue)-\(size.columns)x\(size.rows)")
     }
 
     @Test(arguments: [Scene.overview, .keys, .watch, .conflict, .chaos, .log, .electionsSteps])
@@ -27,12 +27,12 @@ import Testing
     @Test(arguments: [Scene.overview, .keys, .watch, .help, .chaos, .chaosForm, .log, .elections, .electionsSplit])
     func asciiScreenIsAsRecorded(scene: Scene) {
         let session = Scene.play(scene, Size(columns: 80, rows: 24), glyphs: .ascii)
-        expectGolden(session.screen, "\(scene.rawValue)-80x24-ascii")
+        expectGolden(session, "\(scene.rawValue)-80x24-ascii")
     }
 
     @Test(arguments: [Scene.mosaic, .chaos])
     func largeAsciiScreenIsAsRecorded(scene: Scene) {
-        expectGolden(Scene.play(scene, Size(columns: 200, rows: 60), glyphs: .ascii).screen, "\(scene.rawValue)-200x60-ascii")
+        expectGolden(Scene.play(scene, Size(columns: 200, rows: 60), glyphs: .ascii), "\(scene.rawValue)-200x60-ascii")
     }
 
     @Test(arguments: Scene.allCases)
@@ -85,15 +85,14 @@ import Testing
         let layout = OverviewLayout(body: ScreenLayout(size).body, content)
         return [
             ("P", layout.diagram), ("N", layout.table), ("L", layout.limits), ("C", layout.course),
-            ("E", layout.events), ("W", layout.stream), ("K", layout.tree), ("G", layout.guide),
-            ("V", layout.election), ("D", layout.details),
+            ("E", layout.events), ("W", layout.stream), ("K", layout.tree), ("V", layout.election),
         ]
     }
 
     @Test func smallOverview() {
         let size = Size(columns: 80, rows: 24)
         #expect(
-            Self.drawing(size, Self.overview(size, .init(members: 3, curves: 2, hasTree: true, hasStream: true))) == """
+            Self.drawing(size, Self.overview(size, .init(members: 3))) == """
                 ····················
                 ····················
                 PPPPPPPPPPPPPPPPPPPP
@@ -111,7 +110,7 @@ import Testing
 
     @Test func largeOverview() {
         let size = Size(columns: 200, rows: 60)
-        let content = OverviewLayout.Content(members: 5, curves: 3, hasTree: true, hasStream: true, hasElection: true)
+        let content = OverviewLayout.Content(members: 5, steps: 7)
         #expect(Set(Self.drawing(size, Self.overview(size, content)).filter(\.isLetter)) == Set("PCEWKV"))
     }
 
@@ -121,13 +120,9 @@ import Testing
             for rows in stride(from: 24, through: 100, by: 4) {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for members in [0, 1, 3, 5, 7] {
-                    let pairs = [(0, 1), (0, 3), (4, 1), (7, 3)]
-                    for (limits, curves, bits) in pairs.flatMap({ pair in (0..<12).map { (pair.0, pair.1, $0) } }) {
-                        var content = OverviewLayout.Content(members: members, limits: limits, curves: curves)
-                        content.hasElection = bits & 1 > 0
-                        content.hasStream = bits & 2 > 0
-                        content.hasTree = bits & 4 > 0
-                        content.hasGuide = bits & 8 > 0 && limits == 0 && !content.hasStream
+                    for (limits, steps, prefersTable) in [(0, 0, false), (4, 30, true), (7, 5, false), (0, 11, false)] {
+                        let content = OverviewLayout.Content(
+                            members: members, prefersTable: prefersTable, limits: limits, steps: steps)
                         check(Self.overview(Size(columns: columns, rows: rows), content).map(\.1), body, "overview \(columns)x\(rows), \(content)")
                     }
                 }

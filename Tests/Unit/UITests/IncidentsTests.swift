@@ -32,7 +32,7 @@ import Testing
         session.press(KeyPress("!"))
         #expect(session.commands.last == .report(.moment(last)))
         session.tell(.report(.moment(last), Self.report))
-        expectGolden(session.screen, "incidents-\(size.columns)x\(size.rows)")
+        expectGolden(session, "incidents-\(size.columns)x\(size.rows)")
     }
 
     @Test func aLateReportOnAnotherRowIsNotShown() {

@@ -37,7 +37,7 @@ import Testing
     @Test func anObjectIsShownAsYAML() throws {
         var session = try Self.session()
         #expect(session.screen.contains("yaml · ") && session.screen.contains("kind: Deployment") && session.screen.contains("  name: web"))
-        expectGolden(session.screen, "kubernetes-value-120x36")
+        expectGolden(session, "kubernetes-value-120x36")
         session.press(KeyPress("m"))
         #expect(session.screen.contains("hex · ") && session.screen.contains("6b 38 73 00"))
         session.press(KeyPress("m"), KeyPress("m"))
@@ -192,7 +192,7 @@ import Testing
         return session
     }
 
-    @Test(arguments: GoldenTests.sizes) func sizesAreAsRecorded(size: Size) { expectGolden(Self.counted(size).screen, "kubernetes-\(size.columns)x\(size.rows)") }
+    @Test(arguments: GoldenTests.sizes) func sizesAreAsRecorded(size: Size) { expectGolden(Self.counted(size), "kubernetes-\(size.columns)x\(size.rows)") }
 
     @Test func countingStartsStopsAndFails() {
         var session = Session(Size(columns: 120, rows: 36), kind: .attached)

@@ -135,7 +135,7 @@ extension Sample {
     func screenIsAsRecorded(scene: LatencyScene, size: Size) {
         // Their larger screens would repeat those of the other scenes.
         if [.calm, .disk, .heatMap].contains(scene), size.columns > 80 { return }
-        expectGolden(LatencyScene.play(scene, size).screen, "latency-\(scene.rawValue)-\(size.columns)x\(size.rows)")
+        expectGolden(LatencyScene.play(scene, size), "latency-\(scene.rawValue)-\(size.columns)x\(size.rows)")
     }
 
     @Test func coloursAreAsRecorded() {

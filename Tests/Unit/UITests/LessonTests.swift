@@ -39,7 +39,7 @@ import Testing
     func aPageIsShownInEverySize(columns: Int, rows: Int) {
         var session = open(columns, rows)
         #expect(session.grid.size == Size(columns: columns, rows: rows))
-        expectGolden(session.screen, "lesson-\(columns)x\(rows)")
+        expectGolden(session, "lesson-\(columns)x\(rows)")
         session.tell(.lesson(nil))
         #expect(session.model.size == Size(columns: columns, rows: rows) && !session.screen.contains("Kill the leader"))
     }
@@ -61,14 +61,14 @@ import Testing
         (page.view, page.lines) = (LessonPage.View(name: "keys"), [])
         var session = open(columns, rows, page)
         var alone = Session(session.model.size)
-        alone.model.screens[OverviewScreen.self].isTouched = true
         alone.press("2")
         for key in [KeyPress(.down), KeyPress(.right), KeyPress("4"), KeyPress("1")] {
             session.press(key)
             alone.press(key)
-            // A lesson offers no shop.
+            // A lesson offers no shop, and nothing else to try.
             let offer = "Z starts a sample shop"
             let lines = alone.grid.lines.map { $0.replacing(offer, with: String(repeating: " ", count: offer.count)) }
+                .map { $0.hasPrefix("  Try:") ? "" : $0 }
             #expect(Array(session.grid.lines.prefix(lines.count)) == lines)
             #expect(session.screen.contains("every heartbeat") && session.grid.lines.count == rows)
         }

@@ -19,16 +19,6 @@ import Testing
         }
     }
 
-    @Test func theShopsTipGivesItsRowBack() {
-        var session = Session(Size(columns: 80, rows: 24))
-        session.tell(.cluster(session.model.cluster))
-        session.tell(.isShopOpen(true))
-        #expect(session.grid.lines[3].contains("Try the shop"))
-        session.wait(30_000)
-        session.tell(.cluster(session.model.cluster))
-        #expect(session.grid.lines[3].hasPrefix("╭ Cluster"), "\(session.screen)")
-    }
-
     @Test func slowMotionLeavesTheTermInTheTopLine() {
         var session = Session(Size(columns: 80, rows: 24))
         session.tell(.time(ClusterTime(mode: .slow, atMicroseconds: session.model.now.microseconds)))

@@ -118,12 +118,12 @@ extension Session {
     static let small = Size(columns: 80, rows: 24)
 
     @Test(arguments: MembersScene.allCases, GoldenTests.sizes) func screenIsAsRecorded(scene: MembersScene, size: Size) {
-        expectGolden(MembersScene.play(scene, size).screen, "members-\(scene.rawValue)-\(size.columns)x\(size.rows)")
+        expectGolden(MembersScene.play(scene, size), "members-\(scene.rawValue)-\(size.columns)x\(size.rows)")
     }
 
     @Test func coloursAndSignsAreAsRecorded() {
         expectGolden(MembersScene.play(.noSpace, Self.small).grid.styleMap, "members-noSpace-80x24-styles")
-        expectGolden(MembersScene.play(.freeing, Self.small, glyphs: .ascii).screen, "members-freeing-80x24-ascii")
+        expectGolden(MembersScene.play(.freeing, Self.small, glyphs: .ascii), "members-freeing-80x24-ascii")
     }
 
     @Test(arguments: MembersScene.allCases) func everySizeAndSetOfSignsIsSound(scene: MembersScene) {

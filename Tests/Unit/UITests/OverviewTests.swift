@@ -37,6 +37,61 @@ import Testing
         }
     }
 
+    private static func places(_ session: Session) -> [Rect] {
+        let screen = OverviewScreen.seen(in: session.model)
+        let layout = screen.layout(screen.bodyRect)
+        return [layout.course, layout.tree, layout.tabs?.rect ?? layout.stream]
+    }
+
+    @Test(arguments: GoldenTests.sizes) func thePanelsKeepTheirPlaces(size: Size) {
+        var session = Self.open(size, kind: .playground)
+        let places = Self.places(session)
+        #expect(places.allSatisfy { $0.rows >= 5 })
+        for key: KeyPress in ["K", "H", "Z", "W", "t", "t", KeyPress(.tab), "2", "1", "3", "1"] {
+            session.press(key)
+            #expect(Self.places(session) == places || session.model.screen != .overview, "\(key)")
+        }
+        for scene in [Scene.first, .overview, .attached, .oneReached, .majorityLost, .lost, .electionsReplaced] {
+            var other = Scene.play(scene, size)
+            other.press("1")
+            #expect(Self.places(other) == places, "\(scene)")
+        }
+    }
+
+    @Test(arguments: GoldenTests.sizes) func emptyPanelsSayWhatFillsThem(size: Size) {
+        var session = Session(size)
+        session.cluster = FakeCluster()
+        var state = session.model.cluster
+        for second in 0..<4 {
+            state.members[0].latencyMicroseconds = 1_100 + second
+            session.tell(.cluster(state))
+            session.wait(1_000)
+        }
+        for text in ["No keys yet.", "2, then A, adds one.", "etcdctl put /greeting hello", "own probe ms", " 1.1 │"] {
+            #expect(session.screen.contains(text), "\(text)\n\(session.screen)")
+        }
+        expectGolden(session, "overviewEmpty-\(size.columns)x\(size.rows)")
+    }
+
+    @Test func theStreamIsTheSelectedWatchOfWatch() throws {
+        var session = Self.open(kind: .playground)
+        let id = try #require(session.model.watch.selected).id
+        session.press("3", "4", "1")
+        #expect(session.model.watch.sessions.map(\.id) == [id] && !session.commands.contains(.closeWatch(id)))
+        session.type(":watch /app/\n1")
+        #expect(session.screen.contains("3 Watch /app/*"), "\(session.screen)")
+    }
+
+    @Test func theStreamLeavesOutTheNotesOfAFailover() throws {
+        var session = Self.open(kind: .playground)
+        let id = try #require(session.model.watch.selected).id
+        session.tell(.watch(id, .resuming(afterRevision: 5, reason: "the node went down")))
+        session.tell(.watch(id, .resumed(afterRevision: 5, endpoint: "n3", milliseconds: 20)))
+        #expect(!session.screen.contains("resum"))
+        session.press("3")
+        #expect(session.screen.contains("resumed on n3"))
+    }
+
     @Test func theLeaderIsSelectedOnce() {
         var session = Self.open(kind: .playground)
         session.press("K")
@@ -68,7 +123,7 @@ import Testing
     @Test func itsOwnWatchKeepsLittleMoreThanItShows() throws {
         var session = Self.open(kind: .playground)
         func watch() throws -> WatchSession {
-            try #require(session.model.screens[OverviewScreen.self].stream.own.selected)
+            try #require(session.model.watch.selected)
         }
         let value = Array(String(repeating: "x", count: 20_000).utf8)
         var revision: Revision = 100_000
@@ -93,7 +148,7 @@ import Testing
         var session = Self.open(size, kind: .attached)
         session.wait(20_000)
         session.tell(.cluster(Sample.cluster(kind: .attached, now: session.model.now)))
-        #expect(session.commands.isEmpty && !session.screen.contains("╭ 2 Keys"))
+        #expect(session.commands.isEmpty && session.screen.contains("2 reads the keys."))
         session.press("2")
         session.wait()
         session.press("1")

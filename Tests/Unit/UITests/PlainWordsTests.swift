@@ -115,21 +115,18 @@ import Testing
         #expect(ink(9) == .slot(.dim) && ink(212) == .slot(.warn))
     }
 
-    /// A guide for those who start a playground for the first time. It does not come back.
-    @Test func aNewPlaygroundSaysHowToBegin() {
-        var session = Session(Size(columns: 120, rows: 36))
-        session.cluster = FakeCluster()
-        #expect(session.screen.contains("Begin here"))
+    @Test func eachOfferStaysUntilItIsUsed() {
+        var session = Session()
         session.tell(.cluster(session.model.cluster))
-        #expect(session.screen.contains("etcdctl put /greeting hello"))
-        session.press(KeyPress("W"))
-        #expect(!session.screen.contains("Begin here"))
-        session.tell(.events([ClusterEvent(id: 5, at: session.model.now, kind: .workload(isOn: false))]))
-        session.press(KeyPress("2"), KeyPress("1"))
-        #expect(!session.screen.contains("Begin here") && session.screen.contains("W starts a workload"))
+        session.tell(.time(ClusterTime()))
+        session.press("W", "2", "1")
+        #expect(session.grid.lines[3].contains("Try:  S slow motion   K kill a node   Z sample shop   ^n course"))
+        session.press("Z")
+        session.tell(.time(ClusterTime(mode: .slow, atMicroseconds: session.model.now.microseconds)))
+        #expect(session.grid.lines[3].contains("Try:  K kill the selected node   ^n take the course"))
         var attached = Session(Size(columns: 120, rows: 36), kind: .attached, mode: .ask)
         attached.tell(.cluster(attached.model.cluster))
-        #expect(!attached.screen.contains("Begin here") && attached.screen.contains("Usage and limits"))
+        #expect(!attached.screen.contains("Try:") && attached.screen.contains("Usage and limits"))
     }
 
     @Test func aConsoleThatHasNeverConnectedQuitsWithoutAQuestion() {

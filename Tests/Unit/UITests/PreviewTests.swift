@@ -50,7 +50,7 @@ import Testing
         session.act(.resized(size))
         session.type("\t")
         session.wait(400)
-        expectGolden(session.screen, "table-\(size.columns)x\(size.rows)")
+        expectGolden(session, "table-\(size.columns)x\(size.rows)")
     }
 
     @Test func aMissingCellCannotBeDeletedAndCanBeWritten() {

@@ -414,7 +414,7 @@ import Testing
 
     @Test func anElectionReadsAsOneLine() {
         let screen = Scene.play(.overview, Size(columns: 80, rows: 24)).screen
-        #expect(screen.contains("  n3 leads term 12, after n1; no writes for 1,083 ms"))
+        #expect(screen.contains("  n3 took over from n1. No writes for 1,083 ms."))
         let event = ClusterEvent(
             id: 1, at: Moment(milliseconds: 0), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_080, toleranceMilliseconds: nil))
         #expect(EventText(event).spans(width: 40).map(\.text).joined() == "♛  n3 leads; no writes for 1,080 ms")

@@ -20,10 +20,11 @@ import Testing
         #expect(switches(session) == [true, false] && session.model.shopOffer != nil)
     }
 
-    @Test func theGuideBeginsWithTheShop() throws {
-        let lines = Session(Size(columns: 80, rows: 24)).grid.lines
-        let title = try #require(lines.firstIndex { $0.contains("Begin here") })
-        #expect(lines[title + 1].hasPrefix("│ Z   run a sample shop"))
+    @Test func aShopThatTheUserHasNotStartedSaysHowToDoWithoutIt() {
+        var session = Session()
+        session.tell(.cluster(session.model.cluster))
+        session.tell(.isShopOpen(true))
+        #expect(session.screen.contains("Z stop the s") && session.screen.contains("empty: quarterdeck playground"))
     }
 
     @Test func otherClustersNeitherOfferNorStartTheShop() {
@@ -36,5 +37,20 @@ import Testing
             session.press(KeyPress(.enter))
             #expect(switches(session).isEmpty && session.model.shopOffer == nil)
         }
+    }
+
+    @Test(arguments: ["Z", "S"] as [Character]) func pressesBeforeTheAnswerStillToggle(key: Character) {
+        var session = Session()
+        session.tell(.cluster(session.model.cluster))
+        session.tell(.time(ClusterTime()))
+        let commands = (0..<3).flatMap { _ in update(&session.model, .key(KeyPress(key)), at: session.model.now) }
+        let wishes: [Bool] = commands.compactMap { command in
+            switch command {
+            case .cluster(.setShop(_, let isOpen)): isOpen
+            case .cluster(.time(_, let change)): change == .slow
+            default: nil
+            }
+        }
+        #expect(wishes == [true, false, true])
     }
 }

@@ -54,6 +54,6 @@ import Testing
         var session = Self.atJobs(size)
         session.type("f")
         session.wait(600)
-        expectGolden(session.screen, "by-size-\(size.columns)x\(size.rows)")
+        expectGolden(session, "by-size-\(size.columns)x\(size.rows)")
     }
 }

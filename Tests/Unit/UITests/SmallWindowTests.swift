@@ -18,7 +18,7 @@ import Testing
         var session = Scene.play(scene, size)
         // Here the write is asked about before it meets the other one.
         if scene == .conflict { session.press(KeyPress("y")) }
-        expectGolden(session.screen, "\(scene.rawValue)-\(size.columns)x\(size.rows)")
+        expectGolden(session, "\(scene.rawValue)-\(size.columns)x\(size.rows)")
     }
 
     @Test(arguments: sizes)
@@ -26,7 +26,7 @@ import Testing
         var session = Session(size)
         Sample.live(&session)
         session.press(KeyPress("5"))
-        expectGolden(session.screen, "latency-\(size.columns)x\(size.rows)")
+        expectGolden(session, "latency-\(size.columns)x\(size.rows)")
     }
 
     /// A session with something in each screen, and the way to every panel of each.

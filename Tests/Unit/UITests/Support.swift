@@ -77,6 +77,13 @@ func expectGolden(_ text: String, _ name: String, sourceLocation: SourceLocation
     }
 }
 
+/// A recorded screen must also give its room to its content.
+func expectGolden(_ session: Session, _ name: String, sourceLocation: SourceLocation = #_sourceLocation) {
+    let (grid, audit) = session.auditedGrid
+    for fault in audit.room.faults { Issue.record("\(name): \(fault)", sourceLocation: sourceLocation) }
+    expectGolden(grid.lines.joined(separator: "\n"), name, sourceLocation: sourceLocation)
+}
+
 /// What screens keep, for expectations.
 extension Model {
     var keys: KeysState {

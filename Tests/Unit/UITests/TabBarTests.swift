@@ -28,12 +28,14 @@ import Testing
         #expect(rest.replacing(#/\? \d+ more views?/#, with: "").allSatisfy { " []".contains($0) }, "\(row)")
     }
 
-    @Test func aViewWithNothingForTheClusterHasNoTabButKeepsItsKey() {
-        var session = Session(Size(columns: 200, rows: 60))
+    @Test func aViewWithNothingForTheClusterGetsItsTabLast() {
+        let wide = Session(Size(columns: 200, rows: 60))
+        for view in ViewID.allCases { #expect(wide.grid.lines[1].contains(view.title)) }
+        var session = Session(Size(columns: 120, rows: 36))
         for name in ["Kubernetes", "Clusters", "Access"] { #expect(!session.grid.lines[1].contains(name)) }
         session.type("8")
         #expect(session.model.screen == .access)
-        session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 195, row: 1))))
+        session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 115, row: 1))))
         #expect(session.model.console.overlay is Menu)
     }
 

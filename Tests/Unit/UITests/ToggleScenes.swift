@@ -25,7 +25,7 @@ enum ToggleScenes {
             feed.deliver()
             session = feed.session
         case .leases?: _ = session.cluster.leases.grant(600, since: session.cluster.now)
-        case .elections?:
+        case _ where entry.context.screen == .elections || entry.name == "replay-on-diagram":
             session = Scene.play(.electionsReplaced, size)
             session.tell(.time(ClusterTime(mode: .normal, atMicroseconds: session.model.now.microseconds)))
         case .log?:

@@ -124,7 +124,7 @@ import Testing
         feed.session.type("c")
         feed.playCluster(seconds: 3, primary: 2)
         #expect(feed.listed.count == 2)
-        #expect(feed.row("~ /service/pg/members/pg-2").contains(#"role  "replica" → "primary""#))
+        #expect(feed.row(#"role  "replica" → "primary""#).contains("~ /service/pg/members/pg-2"))
         feed.session.type("v")
         #expect(feed.listed.count == 3 * 14)
     }
@@ -326,7 +326,7 @@ import Testing
         let session = Self.open()
         let revision = try #require(session.model.cluster.revision)
         let all = ClusterCommand.openWatch(WatchID(number: 1), target: .prefix(Key([])), fromRevision: revision - 50)
-        #expect(session.userCommands == [all])
+        #expect(session.commands.filter { if case .openWatch = $0 { true } else { false } } == [all])
         var keys = SessionTests.at("/app/web/cfg/motd")
         keys.type("w")
         #expect(keys.model.watch.sessions.map(\.target) == [.key(Key("/app/web/cfg/motd"))])

@@ -64,6 +64,7 @@ struct ConsoleSession {
         var model = Model(size: terminal.size, now: runner.now(), cluster: cluster, theme: theme, glyphs: glyphs, isReadOnly: flags.isReadOnly)
         model.timeZone = Clock.timeZone
         model.world.ctlCommand = CtlProgram.command
+        model.world.programCommand = OwnExecutable.calledAs
         let loop = ConsoleLoop(terminal: terminal, signals: signals, mailbox: mailbox, runner: runner, themes: themes, clusters: NamedClusterMonitor(), model: model)
         let end = loop.run()
         terminal.close()

@@ -101,16 +101,19 @@ package struct PlaygroundCommand: ParsableCommand {
                 mailbox.post(.notice(([$0] + notes).joined(separator: "; "), isBad: false))
             }
         }
+        // Variables may name the user's own data, or a script that waits. The shop must not write there unasked.
+        let isBare = CommandLine.arguments.count == 1 && hasScreen
+        let hasShop = sample.isOn || isBare && options.dataDirectory == nil && setup.seed == nil && readyFile == nil
         // The console alone needs no leader.
         let needsSetup = setup.seed != nil || options.usesAuth || printsJSON || !program.isEmpty || readyFile != nil
-        var companions: [any PlaygroundCompanion] = needsSetup || sample.isOn ? [setup] : []
+        var companions: [any PlaygroundCompanion] = needsSetup || hasShop ? [setup] : []
         companions.append(PlaygroundStartingData.Leftovers(mailbox: mailbox))
         // `reset data` returns to the shop's configuration, without the leases of its services.
-        if sample.isOn { companions.append(SampleShop.Configuration()) }
+        if hasShop { companions.append(SampleShop.Configuration()) }
         companions.append(PlaygroundStartingData(snapshot: setup.seed?.snapshot))
         // Without a quorum there is no copy to wait for, and the user needs the ports for the repair.
         if options.directory?.kept?.missingQuorum == nil { companions.append(StartGate()) }
-        if sample.isOn { companions.append(SampleShop(mailbox)) }
+        if hasShop { companions.append(SampleShop(mailbox)) }
         if let faultPort { companions.append(faultPort) }
         if let readyFile { companions.append(readyFile) }
         if printsJSON { companions.append(ReadyLine()) }

@@ -78,6 +78,8 @@ extension ElectionHistory {
         return picture
     }
 
+    package func hasFrames(at: Moment) -> Bool { lanes.contains { frames.frames(of: $0.member, at: at) != nil } }
+
     private func node(of lane: NodeLane, at: Moment) -> ClusterPicture.Node {
         var node = ClusterPicture.Node(id: lane.member, name: lane.name, state: lane.state(at: at) ?? .starting)
         guard let (frame, next) = frames.frames(of: lane.member, at: at) else { return node }

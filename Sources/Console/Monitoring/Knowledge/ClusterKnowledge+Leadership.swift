@@ -52,7 +52,10 @@ extension ClusterKnowledge {
             guard let place = index(of: sample.node), presences.isStreaming(sample.node), isRunning(place) else {
                 continue
             }
-            if followsWrites, cluster.members[place].applied != sample.applied { journal.noteWrite(at: now) }
+            // A playground reports its faults and its processes, so fast polls would date nothing there.
+            if followsWrites, cluster.kind == .attached, cluster.members[place].applied != sample.applied {
+                journal.noteWrite(at: now)
+            }
             cluster.members[place].lastIndex = sample.lastIndex
             setIndices(of: sample.node, commit: sample.commit, applied: sample.applied, at: now)
             elections.add(sample)

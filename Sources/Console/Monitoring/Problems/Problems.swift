@@ -147,6 +147,11 @@ struct Inspection {
     private var outlook: String {
         let facts = verdict.quorum.facts
         if facts.unreachable > 0 || !facts.holds { return "\(facts.brief.prefix(1).uppercased())\(facts.brief.dropFirst())." }
+        switch verdict.leadership {
+        case .none: return "Writes wait for a new leader."
+        case .member(let id) where verdict[id]?.isMissing == true: return "Writes wait for a new leader."
+        case .member, .unnamed, .unknown: break
+        }
         if facts.working == facts.needed { return "If one more fails, every write waits." }
         guard let spare = facts.spare, spare > 0 else { return "\(facts.working) of \(facts.voters) work." }
         return "\(facts.working) of \(facts.voters) work; \(spare) more may fail."

@@ -25,6 +25,8 @@ package struct Console: Sendable {
     package var hasOldDraft = false
     /// Passwords and private keys in values are drawn. Otherwise they are covered.
     package var showsSecrets = false
+    /// The user has started or stopped the sample shop.
+    package var hasSwitchedShop = false
     @Boxed package var typeAhead: TypeAhead?
     var filterHistory = FilterHistory()
     /// The last Tab has listed the keys that begin with this. A second one has its other meaning.

@@ -25,6 +25,8 @@ package protocol Screen: ConsoleUser, ActionHost {
     static func hears(_ event: DataEvent) -> Bool
     /// Wants `advance` also while another screen is shown.
     static var runsUnseen: Bool { get }
+    /// Its headline always has two rows, so that its panels never move.
+    static var keepsSecondLine: Bool { get }
 
     init(state: State, world: World, others: ScreenStates, console: Console)
     var state: State { get set }
@@ -44,6 +46,8 @@ package protocol Screen: ConsoleUser, ActionHost {
     var filterObstacle: Obstacle? { get }
     /// The key that an action applies to. An action that waits is given up if this changes.
     func subject(of verb: Verb) -> Key?
+    /// The list whose selected row an action takes. The action is refused while that row is not marked on the screen.
+    func selectionPanel(of verb: Verb) -> Panel?
     var keyboard: KeyboardUse { get }
     /// The contexts that the next key is looked up in. Earlier ones take precedence.
     var activeContexts: [Context] { get }
@@ -95,6 +99,7 @@ extension Screen {
     package static var lists: [Panel: PanelList<Self>] { [:] }
     package static func hears(_ event: DataEvent) -> Bool { false }
     package static var runsUnseen: Bool { false }
+    package static var keepsSecondLine: Bool { false }
     package var activeContexts: [Context] { Self.contexts.filter { $0.panels.isEmpty || $0.panels.contains(panel) } + [.everywhere] }
     package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] { [(Self.panels[0], body)] }
     package func panelTabs(_ body: Rect) -> PanelTabs? { nil }
@@ -102,6 +107,7 @@ extension Screen {
     package func listPart(of panel: Panel, _ inside: Rect) -> Rect { inside }
     package var filterObstacle: Obstacle? { nil }
     package func subject(of verb: Verb) -> Key? { nil }
+    package func selectionPanel(of verb: Verb) -> Panel? { nil }
     package var keyboard: KeyboardUse { .commands }
     package mutating func moved(in panel: Panel) {}
     package mutating func filtered(_ panel: Panel) {}

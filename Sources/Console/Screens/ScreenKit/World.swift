@@ -15,6 +15,8 @@ package struct World: Sendable {
     package var timeZone: ZoneRules = 0
     /// The words before etcdctl's arguments in a hint. They work on this machine: `etcdctl`, or `./run ctl`.
     package var ctlCommand: String = "etcdctl"
+    /// This program's name in a hint: `quarterdeck`, or `./run`.
+    package var programCommand = "quarterdeck"
     package var glyphs: GlyphSet
     /// `--read-only`: no command that changes the cluster is ever emitted.
     package let isReadOnly: Bool
@@ -43,6 +45,7 @@ package struct World: Sendable {
     /// Newest last; at most `eventLimit`.
     package var events: [ClusterEvent] = []
     @Boxed package var rates = RateSeries()
+    @Boxed package var probes = ProbeSeries()
     @Boxed package var workload = WorkloadSeries()
     /// Leases that are shown on a screen, in the order of their answers.
     package var leases: [LeaseState] = []
@@ -51,9 +54,9 @@ package struct World: Sendable {
     package var faultSupport = FaultSupport()
     package var isCanaryOn = false
     @Boxed package var canaryCheck: CanaryCheck?
-    /// nil: the sample shop does not run.
-    package var shopOpenedAt: Moment?
-    package var isShopOpen: Bool { shopOpenedAt != nil }
+    /// The sample shop runs, or rests during slow motion.
+    package var isShopOpen = false
+    package var isInSlowMotion: Bool { knowledge.elections.time.now.mode == .slow }
     package var scenarios: [ScenarioSummary] = []
     /// The one that runs, or the last that ran.
     @Boxed package var scenario: ScenarioProgress?

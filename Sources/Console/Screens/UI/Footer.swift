@@ -154,7 +154,7 @@ extension Model {
         let isExpected: Bool = isSlowed && screen != .keys && screen != .watch
         if case .stopped? = keys.following, !isExpected { return "keys have stopped" }
         if keys.isPartlyWatched, screen == .keys { return "partly live" }
-        let stopped = isExpected ? 0 : watch.sessions.count(where: \.isInterrupted)
+        let stopped = isExpected ? 0 : watch.sessions.count { $0.isInterrupted && $0.id != watch.previewID }
         if stopped > 0 { return stopped == 1 ? "a watch has stopped" : "\(stopped) watches have stopped" }
         return lacksLeader && (screen == .keys || screen == .watch) ? "no leader" : nil
     }

@@ -18,6 +18,7 @@ func drawing(of model: Model, audit: DrawingAudit? = nil) -> CellGrid {
         canvas.framedBelowColumns = model.isSmall ? 0 : layout.window.columns
         if !model.isReviewing { canvas.within(layout.window) { canvas in model.shownScreen.draw(model, &canvas, layout.body) } }
         canvas.framedBelowColumns = 0
+        canvas.auditRoom()
         if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
         model.drawTabs(&canvas)
         model.drawHeader(&canvas, layout.header)
@@ -37,7 +38,9 @@ extension Model {
 
     /// A lesson without a panel has its one line there.
     var needsSecondLine: Bool {
-        !isSmall && (world.lesson != nil && lessonPlace.isEmpty || headline.needsTwoRows(columns: size.columns))
+        guard !isSmall else { return false }
+        return shownScreen.keepsSecondLine || world.lesson != nil && lessonPlace.isEmpty
+            || headline.needsTwoRows(columns: size.columns)
     }
 
     private var headerSlot: Slot {

@@ -50,6 +50,7 @@ extension Model {
         next.themeNames = themeNames
         next.timeZone = timeZone
         next.world.ctlCommand = ctlCommand
+        next.world.programCommand = world.programCommand
         next.isFocused = isFocused
         next.paletteHistory = paletteHistory
         next.screens[ClustersScreen.self].clusters = screens[ClustersScreen.self].clusters

@@ -26,14 +26,18 @@ struct TabBar {
     /// The end of the row. It names the open view if that has no tab, and opens the menu with all views.
     let lastPlace: Rect
 
-    /// - Parameter isUseful: false for a view that has nothing for this cluster.
-    init(_ rect: Rect, isUseful: (ViewID) -> Bool) {
+    /// - Parameter isUseful: false for a view that has nothing for this cluster. It gets a tab after the others.
+    init(_ rect: Rect, views: [ViewID], isUseful: (ViewID) -> Bool) {
         var rest = rect
-        lastPlace = rest.takeRight(Self.lastPlaceColumns)
+        let hasRoom = views.reduce(0) { $0 + $1.title.count + 4 } <= rect.columns
+        lastPlace = rest.takeRight(hasRoom ? 0 : Self.lastPlaceColumns)
         var room = rest.columns
-        let shown = Self.priority.filter(isUseful).prefix { view in
+        let ranked = Self.priority.filter(views.contains)
+        let useful = ranked.filter(isUseful)
+        let shown = (useful + ranked.filter { !useful.contains($0) }).filter { view in
+            guard view.title.count + 4 <= room else { return false }
             room -= view.title.count + 4
-            return room >= 0
+            return true
         }
         for view in ViewID.allCases where shown.contains(view) {
             tabs.append(Tab(view: view, rect: rest.takeLeft(view.title.count + 4)))
@@ -47,8 +51,10 @@ extension Model {
         var rect = ScreenLayout(size).tabs
         guard !rect.isEmpty else { return nil }
         rect.columns += world.lessonColumns
-        return TabBar(rect) { obstacle(toSeeing: $0) == nil && hasContent($0) }
+        return TabBar(rect, views: possibleViews, isUseful: hasContent)
     }
+
+    private var possibleViews: [ViewID] { ViewID.allCases.filter { obstacle(toSeeing: $0) == nil } }
 
     private func hasContent(_ view: ViewID) -> Bool {
         switch view {
@@ -91,8 +97,10 @@ extension Model {
             [Span("[", .accent), Span(tab.text, .title, .bold), Span("]", .accent)], tab.rect.column, tab.rect.row)
         canvas.background(Rect(column: tab.rect.column, row: tab.rect.row, columns: width, rows: 1), .select)
         guard open != nil else { return }
-        let count = ViewID.allCases.count { obstacle(toSeeing: $0) == nil } - bar.tabs.count
+        let omitted = possibleViews.filter { view in !bar.tabs.contains { $0.view == view } }
+        let count = omitted.count
         let more = [Span("?", .key), Span(" \(Format.plural(Int64(count), "more view"))", .dim)]
         if count > 0 { canvas.spans(more, last.endColumn - more.cellWidth - (count < 10 ? 1 : 0), last.row) }
+        canvas.auditOmitted(omitted.map(\.title), from: Rect(column: 0, row: last.row, columns: last.column, rows: 1))
     }
 }

@@ -6,7 +6,7 @@ extension Model {
     /// The top line's warning of slow motion, from the longest text to the shortest. Empty at normal speed.
     var timeNotices: [String] {
         let clocks = "programs keep their own clocks"
-        let way = screen == .elections ? "" : " · 4 Elections ends it"
+        let way = screen == .elections || screen == .overview ? "" : " · 1, then S, ends it"
         switch elections.time.now.mode {
         case .slow:
             let long = "SLOW MOTION, 1 s takes \(ClusterTime.slowdown) s: \(clocks)"

@@ -160,6 +160,9 @@ extension Model {
     mutating func perform(_ entry: CatalogueEntry) {
         if awaitData(for: entry) { return }
         if let obstacle = entry.obstacle(in: self) { return refuse(obstacle) }
+        if shownScreen.revealSelection(for: entry.verb, in: &self) {
+            return say("nothing was done: the selection was not in sight · it is marked now", .warn)
+        }
         if entry.isCycle, let wanted = entry.wanted { return step(entry, to: wanted) }
         switch entry.verb {
         case .view(let view): enter(view)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckKeyScreens
 import QuarterdeckModel
 import QuarterdeckMonitoring
@@ -19,7 +20,9 @@ extension Model {
             world.workload.append(sample)
             world.workload.isOn = !sample.isFinal
         case .samples(let fresh): for sample in fresh { world.samples[sample.node] = sample }
-        case .raft, .remarks, .frames, .time, .metrics, .timings, .clients, .canary, .faults: break
+        case .raft, .remarks, .frames, .time, .metrics, .timings, .clients, .faults: break
+        case .canary(let writes):
+            for write in writes where write.revision > 0 { world.rates.leaveOut(canaryRevision: write.revision) }
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
         case .isShopOpen(let isOpen): receive(isShopOpen: isOpen)
         case .canaryCheck(let check): world.canaryCheck = check
@@ -51,7 +54,16 @@ extension Model {
                 world.cluster.revision = max(cluster.revision ?? revision, revision)
                 world.rates.observe(revision: cluster.revision)
             }
+            if case .watch(_, .events(let events)) = event { leaveOutCanary(among: events) }
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
+        }
+    }
+
+    /// A watch also sees the canary's writes that got no answer, and the deletion of its key.
+    private mutating func leaveOutCanary(among events: [ReceivedEvent]) {
+        guard isCanaryOn || world.canaryCheck != nil else { return }
+        for event in events where event.kv.key.starts(with: Key.canaryPrefix.utf8) {
+            world.rates.leaveOut(canaryRevision: event.revision)
         }
     }
 
@@ -92,6 +104,7 @@ extension Model {
         past.world.now = now
         past.receive(.events(events))
         world.adoptElections(of: past.world)
+        world.probes = past.world.probes
         (world.rates, world.latency, world.events) = (past.rates, past.latency, past.events)
     }
 
@@ -107,7 +120,10 @@ extension Model {
         if revision > 0 { state.revision = revision }
         receive(world.take(.cluster(state)))
         console.members.show(cluster.members.map(\.id), at: now)
-        if state.connection == .connected { world.clusterHeardAt = now }
+        if state.connection == .connected {
+            world.clusterHeardAt = now
+            world.probes.observe(state.members, at: now)
+        }
         world.hasClusterData = hasClusterData || !state.members.isEmpty
         if state.connection == .connected { world.rates.observe(revision: cluster.revision) } else { world.rates.forgetRevision() }
         if hasRareStates { world.rates.advance(to: now) }

@@ -4,15 +4,16 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension Model {
-    var obstacleToShop: Obstacle? {
-        let isSwitching = console.pending.contains { $0.request is SwitchShop }
-        return shopObstacle ?? (isSwitching ? "the shop is starting or stopping" : nil)
+    /// A second press may come before the answer to the first.
+    var wantsShop: Bool { console.pending.compactMap { $0.request as? SwitchShop }.last?.isOpen ?? world.isShopOpen }
+
+    mutating func switchShop() {
+        console.hasSwitchedShop = true
+        send(SwitchShop(isOpen: !wantsShop))
     }
 
-    mutating func switchShop() { send(SwitchShop(isOpen: !world.isShopOpen)) }
-
     mutating func receive(isShopOpen: Bool) {
-        world.shopOpenedAt = isShopOpen ? now : nil
+        world.isShopOpen = isShopOpen
         if isShopOpen { KeysScreen.act(in: &self) { $0.showShop() } }
     }
 }
@@ -23,9 +24,12 @@ private struct SwitchShop: Request {
     func command(_ id: RequestID) -> Command { .cluster(.setShop(id, isOpen: isOpen)) }
 
     func done(_ answer: Answer, in model: inout Model) {
+        guard isOpen == model.world.isShopOpen else { return }
+        let isResting = model.timeMode != .normal
+        let start = isResting ? "the shop will run at normal speed" : "the shop runs"
         model.say(
             isOpen
-                ? "the shop runs; 2 shows its keys, # its programs, Z stops it"
+                ? start + "; 2 shows its keys, # its programs, Z stops it"
                 : "the shop has stopped; its configuration stays in /shop/")
     }
 }

@@ -115,7 +115,7 @@ struct MemberCommands: SessionPart {
                 }
             }
             await monitor.lookNow()
-            if alarms.isEmpty { return "no such alarm was on" }
+            if alarms.isEmpty { return "the alarm had ended already" }
         case .compareHistories: mailbox.post(.members(.histories(try await compareHistories())))
         case .saveSnapshot, .stopSnapshot: preconditionFailure("\(act) has a task of its own")
         }

@@ -10,6 +10,8 @@ struct PlaygroundCommands: SessionPart {
     private let board: FaultBoard?
     /// nil: only the nodes start.
     private let services: (start: PlaygroundStart, shop: SampleShop)?
+    /// The commands that wait for the shop to stop.
+    private let postponed = PostponedWork(isHeld: false)
 
     init(
         _ context: SessionContext, host: (any NodeHost)?, board: FaultBoard?, start: PlaygroundStart?,
@@ -53,15 +55,37 @@ struct PlaygroundCommands: SessionPart {
     }
 
     func setShop(_ id: RequestID, isOpen: Bool) {
+        services?.shop.request(isOpen: isOpen)
         commands.run(id) {
             guard let services, let host else {
                 return .failed("the shop runs only on nodes that this console started")
             }
             // The users and the keys of `--from` come first. If one node has not started, the others serve.
             _ = try? await services.start.ready()
-            try await services.shop.setOpen(isOpen, host.access, client, board?.data)
+            try await services.shop.followRequest(host.access, client, board?.data)
             return .succeeded()
         }
+    }
+
+    /// Slow motion begins when the shop has stopped, which takes a moment at normal speed. Later changes wait for
+    /// that, so that a kill does not overtake it.
+    /// - Returns: false if `begin` is left to the caller.
+    func postpone(_ command: ClusterCommand, _ begin: @escaping @Sendable () -> Void) -> Bool {
+        if postponed.postpone(begin) { return true }
+        guard case .time(_, let change) = command, [.slow, .hold, .step].contains(change),
+            let host, host.time != nil, let shop = services?.shop, shop.setSlowed(true)
+        else { return false }
+        postponed.hold(begin)
+        tasks.add {
+            await shop.followSpeed(host.access, client)
+            if !Task.isCancelled { postponed.release() }
+        }
+        return true
+    }
+
+    func speedChanged(isSlowed: Bool) {
+        guard let host, let shop = services?.shop, shop.setSlowed(isSlowed) else { return }
+        tasks.add { await shop.followSpeed(host.access, client) }
     }
 
     func runScenario(_ id: RequestID, _ name: String, in session: ClusterSession) {

@@ -10,6 +10,8 @@ import Synchronization
 
 /// Starts and stops the sample shop beside a playground. Each service is a process (`ShopProcess`), because the ledger
 /// and the faults know a program by its process.
+///
+/// The services keep their own clocks, so in slow motion all their calls would time out. They rest during it.
 package final class SampleShop: PlaygroundCompanion {
     /// Writes the shop's configuration, and starts no service.
     package struct Configuration: PlaygroundCompanion {
@@ -27,10 +29,13 @@ package final class SampleShop: PlaygroundCompanion {
     private struct State {
         var processes: [ChildProcess] = []
         var isSwitching = false
+        /// The user's last request, which may wait for an earlier one.
+        var request = true
+        /// The shop is on, also while it rests.
+        var isWanted = false
+        var isSlowed = false
         /// The services are expected to run, so the end of one is reported.
         var isOpen = false
-        /// The services have stopped for a return to earlier data, and will start again.
-        var isResting = false
     }
 
     /// A service gets this long to revoke its leases. Without a quorum it cannot, and the console must end soon.
@@ -48,26 +53,70 @@ package final class SampleShop: PlaygroundCompanion {
     }
 
     package func begin(on playground: RunningPlayground) async throws {
-        try await setOpen(true, playground.access, playground.client, playground.board.data)
+        try await followRequest(playground.access, playground.client, playground.board.data)
     }
 
     package func end() async {
-        state.withLock { $0.isResting = false }
+        state.withLock { $0.isWanted = false }
         await close()
     }
 
-    /// Returns when the services have registered, or have ended.
+    func request(isOpen: Bool) { state.withLock { $0.request = isOpen } }
+
+    /// Starts or stops the shop, as the last request says. Returns when the services have registered, or have ended.
     /// - Parameter client: writes the configuration. The services use its login.
-    func setOpen(_ isOpen: Bool, _ access: PlaygroundAccess, _ client: EtcdClient, _ data: DataFaults?) async throws {
+    func followRequest(_ access: PlaygroundAccess, _ client: EtcdClient, _ data: DataFaults?) async throws {
         await data?.wrapReturns { [self] work in try await restart(around: work, access, client) }
-        guard takeSwitch() else {
-            throw NodeHostError("the shop is starting or stopping: try again in a moment")
-        }
+        try await awaitSwitch()
         defer { state.withLock { $0.isSwitching = false } }
-        guard state.withLock(\.isOpen) != isOpen else { return }
-        if isOpen { try await open(access, client) } else { await close() }
+        let isOpen = state.withLock(\.request)
+        guard state.withLock(\.isWanted) != isOpen else { return }
+        if isOpen { try await Self.seed(client) }
+        state.withLock { $0.isWanted = isOpen }
+        do { try await adjust(access, client) } catch {
+            state.withLock { $0.isWanted = false }
+            throw error
+        }
         mailbox.post(.isShopOpen(isOpen))
         mailbox.publish(.event(.note(isOpen ? "the sample shop runs" : "the sample shop has stopped", isBad: false)))
+    }
+
+    /// Records the speed of the nodes.
+    /// - Returns: true if the caller must now call `followSpeed`.
+    func setSlowed(_ isSlowed: Bool) -> Bool {
+        state.withLock { exchange(&$0.isSlowed, with: isSlowed) != isSlowed && ($0.isWanted || $0.isSwitching) }
+    }
+
+    /// Stops the services for slow motion, or starts them after it.
+    func followSpeed(_ access: PlaygroundAccess, _ client: EtcdClient) async {
+        guard (try? await awaitSwitch()) != nil else { return }
+        defer { state.withLock { $0.isSwitching = false } }
+        let wasOpen = state.withLock(\.isOpen)
+        do { try await adjust(access, client) } catch { if !Task.isCancelled { giveUp(after: error) } }
+        guard state.withLock({ $0.isWanted && $0.isOpen != wasOpen }) else { return }
+        let text = wasOpen ? "the sample shop rests during slow motion" : "the sample shop runs again"
+        mailbox.publish(.event(.note(text, isBad: false)))
+    }
+
+    /// Call it with the switch.
+    private func adjust(_ access: PlaygroundAccess, _ client: EtcdClient) async throws {
+        let shouldRun = state.withLock { $0.isWanted && !$0.isSlowed }
+        guard shouldRun != state.withLock(\.isOpen) else { return }
+        if shouldRun { try await open(access, client) } else { await close() }
+    }
+
+    /// - Returns: the text of its event.
+    @discardableResult
+    private func giveUp(after error: any Error) -> String {
+        let text = "the sample shop has not started again: \(error)"
+        state.withLock { $0.isWanted = false }
+        mailbox.post(.isShopOpen(false))
+        mailbox.publish(.event(.note(text, isBad: true)))
+        return text
+    }
+
+    private func awaitSwitch() async throws {
+        while !takeSwitch() { try await Clock.sleep(for: .milliseconds(20)) }
     }
 
     private func takeSwitch() -> Bool { !state.withLock { exchange(&$0.isSwitching, with: true) } }
@@ -76,19 +125,17 @@ package final class SampleShop: PlaygroundCompanion {
     private func restart(
         around work: @Sendable () async throws -> String, _ access: PlaygroundAccess, _ client: EtcdClient
     ) async throws -> String {
-        while !takeSwitch() { try await Clock.sleep(for: .milliseconds(20)) }
+        try await awaitSwitch()
         defer { state.withLock { $0.isSwitching = false } }
-        state.withLock { $0.isResting = $0.isOpen }
         await close()
         let result: Result<String, any Error>
         do { result = .success(try await work()) } catch { result = .failure(error) }
-        guard state.withLock({ exchange(&$0.isResting, with: false) }) else { return try result.get() }
+        guard state.withLock(\.isWanted) else { return try result.get() }
         do {
-            try await open(access, client)
+            try await Self.seed(client)
+            try await adjust(access, client)
         } catch {
-            let text = "the sample shop has not started again: \(error)"
-            mailbox.post(.isShopOpen(false))
-            mailbox.publish(.event(.note(text, isBad: true)))
+            let text = giveUp(after: error)
             return try result.get() + "; " + text
         }
         return try result.get()
@@ -103,7 +150,6 @@ package final class SampleShop: PlaygroundCompanion {
     }
 
     private func open(_ access: PlaygroundAccess, _ client: EtcdClient) async throws {
-        try await Self.seed(client)
         var connection = access.connection
         (connection.user, connection.password) = (client.configuration.user, client.configuration.password)
         let runID = String(UInt32.random(in: 0x10_0000...0xff_ffff), radix: 16)

@@ -1,13 +1,11 @@
 import QuarterdeckPlayground
 import QuarterdeckSystem
 import Server
-import Synchronization
 
 /// Makes clients, faults and the console's own changes wait for the companions before it. The nodes' ports open before
 /// the playground has copied its data for `reset data`, and an early write would become a part of that copy.
 package final class StartGate: PlaygroundCompanion {
-    /// nil: the gate is open.
-    private let postponed = Mutex<[@Sendable () -> Void]?>([])
+    private let postponed = PostponedWork(isHeld: true)
     let opened = Latch()
 
     package init() {}
@@ -22,17 +20,10 @@ package final class StartGate: PlaygroundCompanion {
         // The session ends, and its nodes with it.
         guard !Task.isCancelled else { return }
         await host.clients?.holdOtherProcesses(false)
-        while let work = takeNext() { work() }
+        postponed.release()
     }
 
     /// Runs `work` when the gate opens, after the work before it.
     /// - Returns: false if the gate is open, and `work` is left to the caller.
-    func postpone(_ work: @escaping @Sendable () -> Void) -> Bool { postponed.withLock { $0?.append(work) != nil } }
-
-    private func takeNext() -> (@Sendable () -> Void)? {
-        postponed.withLock { queue in
-            if queue?.isEmpty == true { queue = nil }
-            return queue?.removeFirst()
-        }
-    }
+    func postpone(_ work: @escaping @Sendable () -> Void) -> Bool { postponed.postpone(work) }
 }

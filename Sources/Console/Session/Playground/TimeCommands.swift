@@ -4,6 +4,7 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
 import QuarterdeckSystem
+import Synchronization
 
 /// Slow motion, and the single write with which a person tries it out.
 struct TimeCommands: SessionPart {
@@ -16,11 +17,15 @@ struct TimeCommands: SessionPart {
     private static let entryTimeout = TimeSpan.seconds(1)
 
     /// Passes each report on, and lets the parts that go by the real clock rest.
-    func start(resting canary: Canary) {
+    func start(resting canary: Canary, _ playground: PlaygroundCommands) {
+        let wasSlowed = Atomic(false)
         host?.observeTime { [mailbox, monitor] time in
             let isSlowed = time.mode != .normal
             canary.setResting(isSlowed)
             monitor.setSlowed(isSlowed)
+            if wasSlowed.exchange(isSlowed, ordering: .relaxed) != isSlowed {
+                playground.speedChanged(isSlowed: isSlowed)
+            }
             mailbox.post(.time(time))
         }
     }

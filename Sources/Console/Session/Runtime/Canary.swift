@@ -13,7 +13,7 @@ import Synchronization
 /// ten seconds after the last sign of trouble in its own writes. It has no connection and no task while it does not
 /// run.
 final class Canary: Sendable {
-    static let prefix = Key.consolePrefix + "canary/"
+    static let prefix = Key.canaryPrefix
     static let periodNanoseconds: Int64 = 20_000_000
     /// The longest value: "canary" and a number.
     static let valueBytes = 16

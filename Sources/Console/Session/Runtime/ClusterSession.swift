@@ -93,7 +93,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         currentTimeSource.withValue(timeSource) {
             watches.start()
             faults.start()
-            time.start(resting: traffic.canary)
+            time.start(resting: traffic.canary, playground)
             playground.start(in: self)
             logs.start()
         }
@@ -176,7 +176,12 @@ package final class ClusterSession: CommandRunner, SessionPart {
     }
 
     package func perform(_ command: ClusterCommand) {
-        if command.change != nil, playground.gate?.postpone({ [weak self] in self?.begin(command) }) == true { return }
+        if command.change != nil, playground.gate?.postpone({ [weak self] in self?.admit(command) }) == true { return }
+        admit(command)
+    }
+
+    private func admit(_ command: ClusterCommand) {
+        if command.change != nil, playground.postpone(command, { [weak self] in self?.begin(command) }) { return }
         begin(command)
     }
 

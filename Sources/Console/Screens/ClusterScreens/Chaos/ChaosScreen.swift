@@ -14,10 +14,16 @@ struct ChaosScreen: Screen {
     static let initial = ChaosState()
 
     static let lists: [Panel: PanelList<ChaosScreen>] = [
-        .links: PanelList(\.console.members.cursor), .newFault: PanelList(\.state.acts, head: 0, resting: .hidden),
+        .links: PanelList(\.console.members.cursor, resting: .marked),
+        .newFault: PanelList(\.state.acts, head: 0, resting: .hidden),
         .activeFaults: PanelList(\.state.active.cursor, resting: .hidden),
         .scenarios: PanelList(\.state.scenarios.cursor, head: 0, resting: .hidden), .happened: PanelList(\.console.events, head: 0, order: .reversible),
     ]
+
+    func selectionPanel(of verb: Verb) -> Panel? {
+        let own: [ChaosVerb] = [.cut, .act(.stop), .act(.tear)] + (panel == .activeFaults ? [] : [.heal])
+        return verb.takesNode || verb.isOne(of: own) ? .links : nil
+    }
 }
 
 extension Panel {

@@ -131,6 +131,8 @@ extension MembersScreen {
     private func lines(of procedure: Procedure, width: Int) -> [[Span]] {
         let isWide = width >= 110
         var lines: [[Span]] = []
+        // The commands have one column, unless the longest needs the room before it.
+        let start = min(56, width - (procedure.steps.compactMap { line(of: $0.job)?.cellWidth }.max() ?? 0))
         for (index, step) in procedure.steps.enumerated() {
             let text = procedure.text(step), isHere = index == procedure.current
             var spans: [Span]
@@ -142,7 +144,7 @@ extension MembersScreen {
             case .skipped: spans = [Span("– ", .faint), Span("\(text): skipped", .dim)]
             }
             if isWide, let line = line(of: step.job) {
-                let used = spans.cellWidth, place = max(used + 2, 56)
+                let used = spans.cellWidth, place = max(used + 2, start)
                 spans.append(Span(String(repeating: " ", count: place - used) + Format.fitted(line, width - place), .faint))
             }
             lines.append(spans)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -35,7 +36,8 @@ struct MembersScreen: Screen {
 
     /// The worst problem, and the member that has it, are selected.
     mutating func enter() {
-        if state.procedure != nil || problems.first?.isUrgent == true { panel = .bench }
+        state.wasUnderWay = false
+        if state.procedure.map({ $0.state != .finished }) == true || problems.first?.isUrgent == true { panel = .bench }
         state.problems.show(problems.map(\.kind))
         guard state.procedure == nil, let worst = problems.first, panel == .bench || console.members.selection == 0 else { return }
         state.problems.select(worst.kind)
@@ -75,6 +77,9 @@ struct MembersScreen: Screen {
     mutating func settle() {
         let problems = problems
         state.problems.show(problems.map(\.kind))
+        // A small window has one panel, in which the result stays until Esc.
+        let isUnderWay = state.procedure.map { $0.state != .finished } ?? false
+        if exchange(&state.wasUnderWay, with: isUnderWay), !isUnderWay, enlargedPanel == nil { panel = .memberTable }
         showUrgent(problems.first.flatMap { $0.isUrgent ? $0 : nil })
         let lacksQuota = cluster.kind == .playground && cluster.members.contains { $0.isUp && $0.quotaBytes == nil }
         if replay == nil, lacksQuota != state.readsMetrics { readMetrics(lacksQuota) }
@@ -88,8 +93,14 @@ struct MembersScreen: Screen {
     }
 
     static let lists: [Panel: PanelList<MembersScreen>] = [
-        .memberTable: PanelList(\.console.members.cursor), .bench: PanelList(\.state.problems.cursor, head: 0), .events: PanelList(\.console.events, head: 0),
+        .memberTable: PanelList(\.console.members.cursor, resting: .marked),
+        .bench: PanelList(\.state.problems.cursor, head: 0), .events: PanelList(\.console.events, head: 0),
     ]
+
+    func selectionPanel(of verb: Verb) -> Panel? {
+        let own: [MembersVerb] = [.remove, .replace, .promote, .changeURLs, .defragment, .snapshot]
+        return verb.takesNode || verb.isOne(of: own) ? .memberTable : nil
+    }
 
     var selectedProblem: Problem? { problems.first { $0.kind == state.problems.selected } }
 

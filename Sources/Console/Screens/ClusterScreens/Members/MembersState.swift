@@ -7,6 +7,8 @@ struct MembersState: Sendable {
     var problems = ListPanel<Problem.Kind>()
     /// The repair under way, until the person closes it.
     var procedure: Procedure?
+    /// The procedure had not finished at the last frame. When it has, the table gets the focus back.
+    var wasUnderWay = false
     var comparison: HistoryComparison?
     /// The worst problem at the last change, if it was urgent.
     var urgent: Problem.Kind?

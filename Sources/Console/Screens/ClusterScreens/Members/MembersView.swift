@@ -108,7 +108,7 @@ extension MembersScreen {
     private static let detailColumns = 48
 
     /// The selected member, or as many as have room beside each other.
-    func drawDetails(_ canvas: inout Canvas, _ rect: Rect) {
+    private func drawDetails(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty, let selected = selectedMember else { return }
         let members = cluster.members, isLarge = SizeClass(bodyRect) == .large
         let count = isLarge ? max(1, min(members.count, rect.columns / Self.detailColumns)) : 1, index = members.firstIndex { $0.id == selected.id } ?? 0
@@ -136,10 +136,18 @@ extension MembersScreen {
             drawBar(&canvas, inside, row, "caught up", share, "\(Format.count(member.applied ?? 0))\(left)\(ready)")
             row += 1
         }
-        for (label, spans) in facts(of: member, width: inside.columns - 11) where row < inside.endRow {
+        let facts = facts(of: member, width: inside.columns - 11)
+        // Long facts continue in the rows that are left over.
+        var spare = inside.endRow - row - facts.count
+        for (label, spans) in facts where row < inside.endRow {
             canvas.text(label, inside.column, row, width: 10, .ink(.dim))
-            canvas.spans(spans, inside.column + 11, row, width: inside.columns - 11)
-            row += 1
+            var lines = spans.wrapped(inside.columns - 11)
+            if lines.count - 1 > spare { lines = [spans] }
+            spare -= lines.count - 1
+            for line in lines {
+                canvas.spans(line, inside.column + 11, row, width: inside.columns - 11)
+                row += 1
+            }
         }
     }
 
@@ -154,7 +162,8 @@ extension MembersScreen {
         guard member.hasStarted else {
             let lines = Format.wrapped(ClusterLines(cluster: cluster).start(newMember(member)), width)
             let place: String = cluster.kind == .playground ? "On its machine" : "Set in its unit"
-            let head = Span("has not joined. \(place) (↵ shows more, y copies):", .warn)
+            let texts = ["has not joined. \(place) (↵ shows more, y copies):", "has not joined. ↵ shows more:"]
+            let head = Span(texts[0].cellWidth <= width ? texts[0] : texts[1], .warn)
             return [("", [head])] + lines.map { ("", [Span($0, .text)]) }
         }
         var rows: [(String, [Span])] = []

@@ -120,11 +120,11 @@ extension MembersScreen {
     }
 
     mutating func stepBack() -> Bool {
-        guard panel == .bench else { return false }
-        if let procedure = state.procedure, !procedure.isOn {
+        if let procedure = state.procedure, procedure.state == .finished || panel == .bench && !procedure.isOn {
             state.procedure = nil
             return true
         }
+        guard panel == .bench else { return false }
         if state.procedure == nil, putDeploymentAway() { return true }
         panel = .memberTable
         return true
@@ -132,6 +132,7 @@ extension MembersScreen {
 
     mutating func begin(_ procedure: Procedure) {
         state.procedure = procedure
+        state.wasUnderWay = true
         panel = .bench
         drive()
     }

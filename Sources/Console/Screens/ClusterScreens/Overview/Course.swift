@@ -20,6 +20,8 @@ extension OverviewScreen {
         var isTime = true
     }
 
+    /// Calls in fewer seconds than this do not make a curve.
+    private static let trafficSeconds = 3
     /// The width of a scale, such as `0–500k`, with a blank after it.
     private static let scaleWidth = 7
 
@@ -36,9 +38,17 @@ extension OverviewScreen {
         var groups: [[LatencyKey]]
     }
 
-    /// The curves below the writes that have data.
-    var curveSources: [CurveSource] {
+    /// The curves below the writes. Without traffic, the first has the console's own probes.
+    var latencyCurves: [LatencyCurve] {
         let count = SizeClass(bodyRect) == .large ? 2 : 1
+        let (sources, isTraffic) = curveSources(count: count)
+        let curves = sources.map(latencyCurve)
+        if isTraffic, curves.contains(where: { $0.slowest.count >= Self.trafficSeconds }) { return curves }
+        return [LatencyCurve(title: "own probe ms", slowest: world.probes.slowest)] + curves.prefix(count - 1)
+    }
+
+    /// The curves that have data, and whether they show the work of clients.
+    private func curveSources(count: Int) -> (sources: [CurveSource], isTraffic: Bool) {
         let (latency, range) = (latency, curveSeconds)
         func hasData(_ source: CurveSource) -> Bool {
             source.groups.contains { keys in keys.contains { latency.series[$0]?.hasRecords(in: range) == true } }
@@ -47,12 +57,13 @@ extension OverviewScreen {
             let keys = latencyKeys(LatencyScope(.calls(kind)))
             return CurveSource(title: "\(kind.rawValue) p99 ms", groups: [keys])
         }.filter(hasData)
-        guard calls.isEmpty, cluster.kind == .attached else { return Array(calls.prefix(count)) }
+        guard calls.isEmpty, cluster.kind == .attached else { return (Array(calls.prefix(count)), !calls.isEmpty) }
         let metrics = [("log fsync ms", LatencySource.walFsync), ("commit ms", .backendCommit)]
-        return metrics.prefix(count).map { title, metric in
+        let disks = metrics.prefix(count).map { title, metric in
             let keys = latencyKeys(LatencyScope(.members(metric)))
             return CurveSource(title: title, groups: keys.map { [$0] })
         }.filter(hasData)
+        return (disks, rates.perSecond.suffix(courseSeconds).count { $0 ?? 0 > 0 } >= Self.trafficSeconds)
     }
 
     private var curveSeconds: Range<Second> { Second(now).advanced(by: -courseSeconds - 5)..<Second(now).next }
@@ -69,7 +80,7 @@ extension OverviewScreen {
         }
     }
 
-    func latencyCurve(_ source: CurveSource) -> LatencyCurve {
+    private func latencyCurve(_ source: CurveSource) -> LatencyCurve {
         var slowest: [Int64: Int] = [:]
         for slot in source.groups.flatMap({ latency.slots($0, curveSeconds) }) {
             guard let value = slot.percentile(0.99) else { continue }
@@ -116,7 +127,9 @@ extension OverviewScreen {
         let labelWidth = max(10, curves.map(\.title.cellWidth).max() ?? 0) + Self.scaleWidth
         let valueWidth = isWide ? 9 : 6
         guard inside.rows > 0, inside.columns > labelWidth + valueWidth + 20 else { return }
-        guard !elections.lanes.isEmpty else { return }
+        guard !elections.lanes.isEmpty else {
+            return drawPlaceholder(&canvas, inside, "Leaders, writes and latency appear when a node responds.")
+        }
         let axis = TimeAxis(column: inside.column + labelWidth, columns: inside.columns - labelWidth - valueWidth, lastSeconds: seconds, until: now)
 
         var row = inside.row
@@ -186,14 +199,21 @@ extension OverviewScreen {
         var labels: [(column: Int, text: [Span])] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
         for election in elections.listed where election.cause != .firstLeader {
             guard let column = axis.column(of: election.lostAt) else { continue }
-            let loss = election.record.isHandOver == true ? "hand-over" : "no leader", arrow = Span("↑", .warn)
-            let text = loss + (election.isSlowed ? "" : election.record.noLeader.map { " " + $0.shortText } ?? "")
+            let arrow = Span("↑", .warn), text = Self.label(of: election)
             let hasRoom = column + text.cellWidth + 7 <= axis.endColumn
             labels.append(hasRoom ? (column, [arrow, Span(" \(text)", .dim)]) : (column - text.cellWidth - 1, [Span("\(text) ", .dim), arrow]))
             labels.append((column, [arrow]))
         }
         for part in [2, 3, 1] where seconds * part % (seconds < 120 ? 4 : 240) == 0 { labels.append((axis.column + axis.columns * (4 - part) / 4, [Span(age(part), .faint)])) }
         canvas.labels(axis, row, labels)
+    }
+
+    /// With the same figure as the headline.
+    private static func label(of election: Election) -> String {
+        let loss = election.record.isHandOver == true ? "hand-over" : "no leader"
+        guard !election.isSlowed else { return loss }
+        if let outage = election.record.outage { return "no writes \(outage.shortText)" }
+        return loss + (election.record.noLeader.map { " " + $0.shortText } ?? "")
     }
 
     private var courseFacts: [Span] {

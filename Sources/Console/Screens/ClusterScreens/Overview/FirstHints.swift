@@ -1,50 +1,56 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The hints of a new playground.
+/// The line of things to try in a playground. Each offer stays until it has been used.
 extension OverviewScreen {
-    var offersGuide: Bool {
-        cluster.kind == .playground && mode != .readOnly && replay == nil && scenario == nil && world.lesson == nil
+    private struct Offer {
+        var key: String
+        var text: String
+        var shortText: String
     }
 
-    /// A playground in which nothing has happened yet.
-    var isUntouched: Bool {
-        let hasLoad: Bool = !workload.samples.isEmpty || workload.isOn || isSwitchingWorkload || world.isShopOpen
-        return offersGuide && !hasLoad && faults.isEmpty && elections.elections.allSatisfy { $0.cause == .firstLeader }
-            && rates.perSecond.allSatisfy { $0 ?? 0 == 0 }
+    private var isGuiding: Bool {
+        cluster.kind == .playground && mode != .readOnly && runningScenario == nil && world.lesson == nil
     }
 
-    /// The most useful first, since a low panel drops the last ones.
-    private static let hints: [(key: String, act: String, reason: String)] = [
-        ("Z", "run a sample shop", "real programs with keys, leases, orders and one bug"),
-        ("2", "see the keys", "A adds one; other programs' writes appear at once"),
-        ("4", "watch a failover", "S starts slow motion, and K kills the leader"),
-        ("^n", "take the course", "ten short lessons on etcd and Raft, on live nodes"),
-        ("9", "inject faults", "cut links, slow disks, wrong clocks; H heals them"),
-        ("W", "start a workload", "puts and gets; their rate is drawn here"),
-        ("?", "open the menu", "all actions, and the meaning of the screen's words"),
-    ]
-
-    func drawGuide(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty else { return }
-        let inside: Rect = canvas.panel(rect, title: [Span("Begin here", .title, .bold)])
-        // The last row is for the command line.
-        let lines = Self.hints.dropFirst(shopOffer == nil ? 1 : 0).prefix(max(0, inside.rows - 1))
-        // Blank rows where there is room for them.
-        let step: Int = inside.rows >= 2 * lines.count + 3 ? 2 : 1
-        var row: Int = inside.row + step - 1
-        for (key, act, reason) in lines {
-            let line: [Span] = [Span(key.padded(4), .key, .bold), Span(act.padded(20), .text), Span(reason, .dim)]
-            canvas.spans(line, inside.column, row, width: inside.columns)
-            row += step
+    /// From the longest line to the shortest. Empty: no offer is left.
+    var offerLines: [[Span]] {
+        let offers = isGuiding ? offers : []
+        guard !offers.isEmpty else { return [] }
+        return [offers.map(\.text), offers.map(\.shortText)].map { texts in
+            [Span("Try:", .dim)]
+                + zip(offers, texts).flatMap { [Span("  " + $0.key, .key, .bold), Span(" \($1) ", .text)] }
         }
-        row += step - 1
-        guard let member = cluster.members.first, row < inside.endRow else { return }
-        let endpoint: String = member.endpoint == "127.0.0.1:2379" ? "" : " --endpoints \(member.endpoint)"
-        let command: String = "\(ctlCommand)\(endpoint) put /greeting hello"
-        let long: String = "From another terminal".padded(24)
-        let label: String = long.cellWidth + command.cellWidth <= inside.columns ? long : "A shell:  "
-        canvas.spans([Span(label, .dim), Span(command, .text)], inside.column, row, width: inside.columns)
+    }
+
+    private var offers: [Offer] {
+        let history: ElectionHistory = world.elections
+        var offers: [Offer] = []
+        if timeObstacle == nil, !history.time.wasSlowed(from: .distantPast, to: .distantFuture) {
+            offers.append(Offer(key: "S", text: "slow motion", shortText: "slow motion"))
+        }
+        if lastElection == nil, recentElection == nil {
+            // K takes the selected node.
+            let isLeader = world.leader.map { $0.id == console.members.selected } ?? true
+            let text = isLeader ? "kill the leader" : "kill the selected node"
+            offers.append(Offer(key: "K", text: text, shortText: isLeader ? text : "kill a node"))
+        }
+        guard cluster.isGuest != true else { return offers }
+        if !console.hasSwitchedShop, shopObstacle == nil {
+            let isOpen = world.isShopOpen
+            let text = isOpen ? "stop the sample shop" : "start a sample shop"
+            offers.append(Offer(key: "Z", text: text, shortText: isOpen ? "stop the shop" : "sample shop"))
+        }
+        return offers + [Offer(key: "^n", text: "take the course", shortText: "course")]
+    }
+
+    /// Says how to start without the shop, in the lower border of a panel.
+    func drawEmptyStartHint(_ canvas: inout Canvas, below rect: Rect) {
+        guard isGuiding, world.isShopOpen, !console.hasSwitchedShop, console.toast == nil else { return }
+        let command = Span("\(world.programCommand) playground", .text)
+        let lines = ["To start without the shop: ", "To start empty: "].map { [Span($0, .dim), command] }
+        canvas.caption(lines.first { $0.cellWidth <= rect.content.columns } ?? [], below: rect)
     }
 }

@@ -1,3 +1,4 @@
+import Algorithms
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
@@ -103,42 +104,43 @@ extension OverviewScreen {
 
     func drawLimits(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        let isWide = rect.columns >= 110, rows = rect.content.rows
+        let rows = rect.content.rows
         var shown = limits
         let hasProblem = problems.contains { $0.severity > .note }
         func rank(_ limit: Limit) -> Int { limit.share ?? (limit.isHigh ? Limit.warningShare : -1) }
         // Where not all have room, those that are nearest.
         if shown.count > rows { shown = Array(shown.sorted { rank($0) > rank($1) }.prefix(rows)) }
-        var columns: [Column<Limit>] = [
-            Column("", isWide ? 24 : 20, rank: 0) { .text($0.title) }, Column("", isWide ? 10 : 8, .right, rank: 0) { .text($0.value, $0.isHigh ? .warn : .title, .bold) },
-            Column("", isWide ? 16 : 10, rank: 0) { .text(($0.share == nil ? "" : "of ") + $0.bound, .dim) },
-            Column("", 10, rank: 2, isFlexible: true) { limit in
-                guard let share = limit.share else { return .empty }
-                let style = Style.ink(limit.slot(hasProblem: hasProblem))
-                return .drawing {
-                    $0.gauge(min(100, share), of: 100, $1.column, $1.row, width: min(60, $1.columns), style)
-                }
-            },
-            Column("", 6, .right, rank: 1) { limit in
+        func bound(_ limit: Limit) -> String { (limit.share == nil ? "" : "of ") + limit.bound }
+        func width(_ text: (Limit) -> String) -> Int { shown.map { text($0).cellWidth }.max() ?? 0 }
+        let columns: [Column<Limit>] = [
+            Column("", width(\.title), rank: 0) { .text($0.title) },
+            Column("", width(\.value), .right, rank: 0) { .text($0.value, $0.isHigh ? .warn : .title, .bold) },
+            Column("", width(bound), rank: 0) { .text(bound($0), .dim) },
+            Column("", 10, rank: 3, isFlexible: true) { picture(of: $0, .ink($0.slot(hasProblem: hasProblem))) },
+            Column("", 5, .right, rank: 1) { limit in
                 let slot = limit.slot(hasProblem: hasProblem)
                 return limit.share.map { .text("\($0) %", slot == .ok ? .dim : slot) } ?? .empty
             },
-            Column("", isWide ? 16 : 10, rank: 3) { limit in limit.member.map { .text("  " + $0, .dim) } ?? .empty },
+            Column("", min(16, width { $0.member ?? "" }), rank: 2) { .text($0.member ?? "", .dim) },
         ]
-        var facts = [Span("the worst member, last \(Self.minutes) minutes", .dim)]
-        if SizeClass(bodyRect) == .large, shown.contains(where: { !$0.hour.isEmpty }) {
-            columns.append(
-                Column("", 62, rank: 4) { limit in
-                    let top = max(100, limit.hour.compactMap(\.self).max() ?? 0)
-                    return .drawing {
-                        $0.sparkline(limit.hour, $1.column, $1.row, width: 60, maximum: top) { _ in .slot(.series1) }
-                    }
-                })
-            facts.append(Span("; the last hour beside it", .dim))
-        }
-        let inside = canvas.panel(rect, title: [Span("Usage and limits", .title, .bold)], right: facts)
+        var facts = [Span("the worst member", .dim), Span(", last \(Self.minutes) minutes", .dim)]
+        if shown.contains(where: { !$0.hour.isEmpty }) { facts.append(Span("; bars: the last hour", .dim)) }
+        let inside = canvas.panel(rect, isFocused: panel == .limits, title: title(of: .limits), right: facts)
         var table = Table(shown, columns)
         table.remark = { limit in limit.remark.map { (2, [Span($0, .dim)]) } }
         canvas.list(table, ListCursor(isPage: true), inside)
+    }
+
+    /// The share of the limit, or the last hour.
+    private func picture(of limit: Limit, _ style: Style) -> TableCell {
+        .drawing { canvas, place in
+            let width = min(60, place.columns)
+            if let share = limit.share {
+                return canvas.gauge(min(100, share), of: 100, place.column, place.row, width: width, style)
+            }
+            let bars = limit.hour.chunks(ofCount: (59 + width) / width).map { $0.compactMap(\.self).max() }
+            let top = max(100, bars.compactMap(\.self).max() ?? 0)
+            canvas.sparkline(bars, place.column, place.row, width: bars.count, maximum: top) { _ in .slot(.series1) }
+        }
     }
 }

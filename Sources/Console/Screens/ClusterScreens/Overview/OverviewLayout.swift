@@ -1,10 +1,11 @@
+import Base
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 /// The Overview's panels. An empty rectangle is a panel that has no place.
 ///
-/// From the top: the nodes, the charts over time, and then keys and stream. Without those, the guide or the members'
-/// figures and the events have their place.
+/// From the top: the nodes, the charts over time, and then keys and stream. These places depend only on the size and
+/// the number of members. The other panels are beside the nodes, or else behind the stream as tabs.
 struct OverviewLayout: Hashable {
     /// The facts that decide about the panels, together with the size.
     struct Content: Hashable {
@@ -13,12 +14,11 @@ struct OverviewLayout: Hashable {
         var prefersTable = false
         /// Rows of the limits of an attached cluster. 0: there is no such panel.
         var limits = 0
-        var curves = 1
-        var hasGuide = false
-        var hasTree = false
-        var hasStream = false
-        /// An election is under way, or has just ended.
-        var hasElection = false
+        /// Rows of the steps of an election that is under way, or has just ended. 0: there is none.
+        var steps = 0
+        /// The panels that may be tabs, with the stream among them. The first is in front without the focus.
+        var tabs: [PanelTabs.Tab] = []
+        var focus = Panel.nodes
     }
 
     var diagram = Rect.empty
@@ -27,19 +27,14 @@ struct OverviewLayout: Hashable {
     var course = Rect.empty
     var tree = Rect.empty
     var stream = Rect.empty
-    var guide = Rect.empty
     var election = Rect.empty
     var events = Rect.empty
     var limits = Rect.empty
-    /// The members of an attached cluster, side by side.
-    var details = Rect.empty
     /// The members that a cluster without any response should have.
     var expected = Rect.empty
-    private var isSmall = false
+    var tabs: PanelTabs?
 
-    var panels: [Rect] { [expected, diagram, table, course, tree, stream, guide, election, events, limits, details] }
-
-    /// The panel beside the diagram needs this width.
+    /// The panels beside the diagram need this width.
     private static let sideColumns = 40
 
     /// No member has responded, so nothing else has data.
@@ -53,7 +48,6 @@ struct OverviewLayout: Hashable {
     /// A small window: the nodes directly below the sentence, and the events below them where they have room.
     /// - Parameter problems: rows below the table.
     init(smallBody body: Rect, _ content: Content, problems: Int) {
-        isSmall = true
         var rest = body
         // The last row of the body is not visible.
         if !takeDiagram(from: &rest, content, [(.full, 1), (.low, 0)]) {
@@ -70,69 +64,64 @@ struct OverviewLayout: Hashable {
     init(body: Rect, _ content: Content, enlarged: Panel? = nil) {
         switch enlarged {
         case .nodes?: placeEnlargedNodes(in: body, content)
-        case .course?: course = body
-        case .keyTree?: tree = body
-        case .keyStream?: stream = body
-        case .election?: election = body
-        case .some: events = body
-        case nil: if SizeClass(body) == .large { placeLarge(in: body, content) } else { placeRows(in: body, content) }
+        case let panel?: place(panel, in: body)
+        case nil: placeAll(in: body, content)
         }
     }
 
-    private mutating func placeRows(in body: Rect, _ content: Content) {
-        var rest = body
-        let hasKeys = content.hasTree || content.hasStream
-        takeNodes(from: &rest, content, [(.tall, 16), (.full, 13), (.low, 7)])
-        // Without keys, the events have more room below.
-        if body.columns >= DiagramLayout.leastColumns + 4 + Self.sideColumns, !diagram.isEmpty,
-            hasKeys || content.hasElection || content.hasGuide
-        {
-            let side = diagram.takeRight(max(Self.sideColumns, body.columns / 3))
-            if content.hasElection { election = side } else { events = side }
+    private mutating func place(_ panel: Panel, in rect: Rect) {
+        switch panel {
+        case .course: course = rect
+        case .keyTree: tree = rect
+        case .keyStream: stream = rect
+        case .election: election = rect
+        case .limits: limits = rect
+        default: events = rect
         }
-        let least = content.hasGuide ? 7 : content.limits > 0 && !hasKeys ? 6 : 4
-        let wanted = rest.rows >= 16 ? min(rest.rows * 9 / 20, 3 + 3 * content.curves) : 3 + content.curves
-        // A guide needs the room more than a chart without writes.
-        let rows = min(content.hasGuide && rest.rows < 16 ? 4 : wanted, rest.rows - least)
-        if rows >= 3 { course = rest.takeTop(rows) }
-        if content.hasTree {
-            tree = content.hasStream || events.isEmpty ? rest.takeLeft(rest.columns * 35 / 100) : rest
-        }
-        if content.hasStream { stream = rest }
-        if !hasKeys { placeFigures(in: rest, content) } else if events.isEmpty, !content.hasStream { events = rest }
     }
 
-    private mutating func placeLarge(in body: Rect, _ content: Content) {
+    private mutating func placeAll(in body: Rect, _ content: Content) {
         var rest = body
-        if content.hasTree || content.hasStream {
-            var right = rest.takeRight(body.columns * 2 / 5)
-            if content.hasTree { tree = content.hasStream ? right.takeTop(right.rows * 2 / 5) : right }
-            if content.hasStream { stream = right }
+        let side = takeNodes(from: &rest, content)
+        course = rest.takeTop(((rest.rows + 1) * 45 / 100).clamped(to: 3...18))
+        tree = rest.takeLeft(rest.columns * 35 / 100)
+        guard side.isEmpty else {
+            stream = rest
+            return placeSide(in: side, content)
         }
-        takeNodes(from: &rest, content, [(.tallest, 24), (.tall, 20), (.low, 7)])
-        let isWide = rest.columns == body.columns
-        if content.limits > 0 {
-            limits = rest.takeTop(min(content.limits + 2, rest.rows - 18))
-            if isWide, rest.rows >= 28 { details = rest.takeTop(10) }
-        }
-        course = rest.takeTop(min(3 + 5 * content.curves, rest.rows - (content.hasGuide ? 12 : 9)))
-        if content.hasElection { election = rest.takeLeft(min(60, rest.columns * 2 / 5)) }
-        if content.hasGuide {
-            let wanted = max(90, rest.columns / 2)
-            guide = rest.takeLeft(rest.columns - wanted >= Self.sideColumns ? wanted : rest.columns)
-        }
+        if content.tabs.count > 1 { tabs = PanelTabs(content.tabs, in: rest, focus: content.focus) }
+        place(tabs?.shown ?? .keyStream, in: rest)
+    }
+
+    /// The steps come first, since they pass.
+    private mutating func placeSide(in side: Rect, _ content: Content) {
+        var rest = side
+        if content.steps > 0 { election = rest.takeTop(rest.rows, wanted: content.steps + 2) }
+        if content.limits > 0 { limits = rest.takeTop(rest.rows - 4, wanted: content.limits + 2) }
         events = rest
     }
 
-    /// The lower part, while there are no keys to show.
-    private mutating func placeFigures(in area: Rect, _ content: Content) {
-        var rest = area
-        if content.hasGuide { return guide = rest }
-        if content.limits > 0, rest.rows >= 6 {
-            limits = rest.takeTop(min(content.limits + 2, max(3, rest.rows - (rest.rows >= 9 ? 4 : 3))))
+    /// Takes the diagram, or else the table. The user's choice between them does not move the other panels.
+    /// - Returns: the room beside it.
+    private mutating func takeNodes(from rest: inout Rect, _ content: Content) -> Rect {
+        var drawn = content
+        drawn.prefersTable = false
+        let columns = rest.columns
+        var least = Self.tableColumns
+        if takeDiagram(from: &rest, drawn, [(.tallest, 26), (.tall, 16), (.full, 13), (.low, 7)]) {
+            least = content.prefersTable ? least : DiagramLayout.panelColumns(nodes: content.members, boxHeight)
+        } else {
+            diagram = rest.takeTop(min(Self.tableRows(content), max(6, rest.rows - 9)))
+            drawn.prefersTable = true
         }
-        events = rest
+        let sideColumns = min(columns * 42 / 100, columns - least)
+        let side = diagram.takeRight(sideColumns >= Self.sideColumns ? sideColumns : 0)
+        if content.prefersTable || drawn.prefersTable { table = exchange(&diagram, with: .empty) }
+        return side
     }
+
+    /// The table has all its usual columns in this width.
+    private static let tableColumns = 90
 
     /// The table is below the diagram, if both fit.
     private mutating func placeEnlargedNodes(in body: Rect, _ content: Content) {
@@ -144,23 +133,15 @@ struct OverviewLayout: Hashable {
     /// The heights of boxes, the preferred one first. Each has the rows that it must leave to the other panels.
     private typealias Heights = [(height: DiagramLayout.BoxHeight, leaving: Int)]
 
-    /// Takes the diagram, or else the table.
-    private mutating func takeNodes(from rest: inout Rect, _ content: Content, _ heights: Heights) {
-        guard !takeDiagram(from: &rest, content, heights) else { return }
-        table = rest.takeTop(min(Self.tableRows(content), max(6, rest.rows - 9)))
-    }
-
     /// - Returns: false if the cluster does not fit, or the user prefers the table.
     private mutating func takeDiagram(from rest: inout Rect, _ content: Content, _ heights: Heights) -> Bool {
         guard !content.prefersTable, content.members <= DiagramLayout.nodeLimit,
             rest.content.columns >= DiagramLayout.leastColumns
         else { return false }
-        // The boxes keep their height when the headline's second line comes and goes.
-        let room = rest.rows - (isSmall ? 0 : max(0, ScreenLayout.lowestBodyRow - rest.row))
         for (height, leaving) in heights {
             // With its frame. The first frame expects three members.
             let needed = DiagramLayout.rows(nodes: content.members == 0 ? 3 : content.members, height) + 2
-            guard room - needed >= leaving else { continue }
+            guard rest.rows - needed >= leaving else { continue }
             diagram = rest.takeTop(needed)
             boxHeight = height
             return true

@@ -15,16 +15,22 @@ extension OverviewScreen {
         action(
             OverviewVerb.switchTable, "node-table", "Table or diagram",
             "Show the nodes as a table with their metrics, or as a diagram.", keys: ["t"], in: .overview,
-            hint: "table  ", rank: 17, menu: 2, obstacle: \.tableObstacle,
+            hint: "table  ", rank: 19, menu: 2, obstacle: \.tableObstacle,
             states: .toggle(
                 \.state.prefersTable, "the nodes are shown as", on: ("a table", "node table, list nodes"),
                 off: ("a diagram", "topology, draw cluster, cluster map, network graph"), isTitleNeutral: true)),
         stopScenarioAction(OverviewVerb.stopScenario, in: .overview, rank: 9, menu: 10),
+        action(
+            OverviewVerb.play, "replay-on-diagram", "Replay on the diagram",
+            "Play the last election again slowly, with its timers and votes.", keys: ["p"], in: .overview,
+            hint: "replay", rank: 13, menu: 12, obstacle: \.playObstacle,
+            states: .toggle(\.isAnimated, "it is", on: ("playing", ""), off: ("not playing", "stop diagram replay"))),
         .killNode(in: .overview, rank: 11, menu: 3),
-        .restartNode(in: .overview, rank: 13, menu: 4),
-        .pauseNode(in: .overview, rank: 12, menu: 5),
-        .isolateNode(in: .overview, rank: 14, menu: 6),
-        .makeLeader(in: .overview, rank: 15, menu: 7),
-        .workload(in: .overview, rank: 16, menu: 8),
+        .slowMotion(OverviewVerb.slowMotion, in: .overview, rank: 12, menu: 11),
+        .restartNode(in: .overview, rank: 15, menu: 4),
+        .pauseNode(in: .overview, rank: 14, menu: 5),
+        .isolateNode(in: .overview, rank: 16, menu: 6),
+        .makeLeader(in: .overview, rank: 17, menu: 7),
+        .workload(in: .overview, rank: 18, menu: 8),
     ]
 }

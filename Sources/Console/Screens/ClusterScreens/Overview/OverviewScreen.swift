@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckKeyScreens
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -12,16 +13,29 @@ struct OverviewScreen: Screen {
     var console: Console
 
     static let id = ViewID.overview
-    static let panels: [Panel] = [.nodes, .election, .events, .course, .keyTree, .keyStream]
+    static let panels: [Panel] = [.nodes, .course, .keyTree, .keyStream, .election, .limits, .events]
     static let contexts: [Context] = [.overview]
     static let initial = OverviewState()
+    static let keepsSecondLine = true
 
-    static let lists: [Panel: PanelList<OverviewScreen>] = [.nodes: PanelList(\.console.members.cursor), .events: PanelList(\.console.events, head: 0, order: .reversible)]
+    static let lists: [Panel: PanelList<OverviewScreen>] = [
+        .nodes: PanelList(\.console.members.cursor, resting: .marked),
+        .events: PanelList(\.console.events, head: 0, order: .reversible),
+    ]
+
+    // Without optimization, the accessors of `ClusterReader` copy the whole world, and a frame calls them hundreds of
+    // times.
+    var cluster: ClusterState { world.cluster }
+    var now: Moment { world.now }
+    var verdict: ClusterVerdict { world.verdict }
+    var elections: ElectionHistory { world.elections }
+    var rates: RateSeries { world.rates }
+
+    func selectionPanel(of verb: Verb) -> Panel? { verb.takesNode ? .nodes : nil }
 
     /// Why diagram and table cannot be exchanged. nil: they can.
     var tableObstacle: Obstacle? {
-        var content = OverviewLayout.Content(members: cluster.members.count)
-        content.limits = cluster.kind == .attached ? 1 : 0
+        let content = OverviewLayout.Content(members: cluster.members.count)
         let body: Rect = bodyRect
         let layout: OverviewLayout =
             isSmall ? OverviewLayout(smallBody: body, content, problems: 0) : OverviewLayout(body: body, content)
@@ -33,11 +47,19 @@ struct OverviewScreen: Screen {
             if verb == .open, panel.view != nil { return "open" }
             return verb == .open && problemToRepair(at: selectedMember) != nil ? "repair" : nil
         }
-        if own.verb as? OverviewVerb == .stopScenario { return runningScenario == nil ? nil : "stop" }
-        return state.prefersTable ? "diagram" : nil
+        switch own.verb as? OverviewVerb {
+        case .stopScenario: return runningScenario == nil ? nil : "stop"
+        case .slowMotion: return timeMode == .slow ? "normal" : nil
+        case .play: return state.replayed != nil ? "stop" : nil
+        case .switchTable, nil: return state.prefersTable ? "diagram" : nil
+        }
     }
 
     mutating func perform(_ verb: Verb) {
+        if verb.takesNode, state.replayed.take() != nil {
+            return say("nothing was done: that was a replay · these are the nodes now", .warn)
+        }
+        if verb.isOne(of: [OverviewVerb.slowMotion]) { state.replayed = nil }
         switch verb {
         case .open:
             if let view = panel.view {
@@ -50,14 +72,20 @@ struct OverviewScreen: Screen {
         case .left: selectNeighbour(-1)
         case .right: selectNeighbour(1)
         case .own(let own):
-            if own.verb as? OverviewVerb == .stopScenario { return stopScenario() }
-            state.prefersTable.toggle()
-            panel = .nodes
+            switch own.verb as? OverviewVerb {
+            case .stopScenario: stopScenario()
+            case .slowMotion: switchSlowMotion()
+            case .play: switchPlay()
+            case .switchTable, nil:
+                state.prefersTable.toggle()
+                panel = .nodes
+            }
         default: performOnNode(verb)
         }
     }
 
     mutating func stepBack() -> Bool {
+        if state.replayed.take() != nil { return true }
         if console.events.top > 0 {
             console.events.select(0)
             return true
@@ -67,61 +95,50 @@ struct OverviewScreen: Screen {
         return true
     }
 
-    static func hears(_ event: DataEvent) -> Bool { StreamPreview.hears(event) }
-
-    mutating func hear(_ event: DataEvent) {
-        withStream { stream, screen in
-            stream.hear(event, in: &screen)
-            // It filters and trims its events as they arrive, which bounds their memory.
-            stream.advance(in: &screen)
-        }
+    var due: Moment? {
+        let stream = state.showsStream ? other(WatchScreen.self).due : nil
+        return [stream, sceneDue].compactMap(\.self).min()
     }
 
-    mutating func advance() { withStream { $0.advance(in: &$1) } }
-    var due: Moment? { state.stream.due(in: self) }
-
     mutating func leave() {
-        withStream { $0.settle(rows: 0, in: &$1) }
+        state.replayed = nil
         // The next view may use the index at once.
         afterwards { KeysScreen.act(in: &$0) { $0.endPreview() } }
     }
 
     mutating func settle() {
-        if !isUntouched { state.isTouched = true }
         if !state.hasSelectedLeader, let leader = world.leader {
             state.hasSelectedLeader = true
             if console.member == 0 { _ = console.members.select(leader.id) }
         }
         if state.second != now.second {
             state.second = now.second
-            state.latencies = isSmall ? [] : curveSources.map(latencyCurve)
+            state.latencies = isSmall ? [] : latencyCurves
         }
+        settleScene()
         let layout = layout(bodyRect)
-        withStream { $0.settle(rows: layout.stream.content.rows, in: &$1) }
-        let looksForKeys = cluster.kind == .playground && cluster.revision ?? 0 > 1 && !isSmall && replay == nil
-        if looksForKeys || !layout.tree.isEmpty {
-            let rows = layout.tree.content.rows
-            afterwards { KeysScreen.act(in: &$0) { $0.settlePreview(rows: rows) } }
+        state.showsStream = !layout.stream.isEmpty
+        afterwards { [tree = layout.tree.content.rows, stream = layout.stream.content.rows] model in
+            WatchScreen.act(in: &model) { $0.settlePreview(rows: stream) }
+            if tree > 0 { KeysScreen.act(in: &model) { $0.settlePreview(rows: tree) } }
         }
         if !canFocus(panel) { panel = .nodes }
     }
 
-    private mutating func withStream(_ act: (inout StreamPreview, inout OverviewScreen) -> Void) {
-        var stream = exchange(&state.stream, with: StreamPreview())
-        act(&stream, &self)
-        state.stream = stream
-    }
+    func panelTabs(_ body: Rect) -> PanelTabs? { layout(body).tabs }
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         let layout = layout(body)
         return [
             (.nodes, layout.table.isEmpty ? layout.diagram : layout.table), (.election, layout.election),
             (.events, layout.events), (.course, layout.course), (.keyTree, layout.tree), (.keyStream, layout.stream),
+            (.limits, layout.limits),
         ]
     }
 
     func canFocus(_ panel: Panel) -> Bool {
         if panel == .nodes || panel == .events && (isSmall || isEnlarged) { return true }
+        if panelTabs(bodyRect)?.tabs.contains(where: { $0.panel == panel }) == true { return true }
         return places(bodyRect).contains { $0.panel == panel && !$0.rect.isEmpty }
     }
 
@@ -149,36 +166,43 @@ struct OverviewScreen: Screen {
             return OverviewLayout(smallBody: body, content, problems: problems)
         }
         content.limits = cluster.kind == .attached ? limits.count : 0
-        content.curves = 1 + state.latencies.count
-        let keys = others[KeysScreen.self]
-        if replay == nil, cluster.kind == .playground {
-            content.hasTree = keys.hasUsersKeys
-            content.hasStream = content.hasTree
-        } else if replay == nil {
-            content.hasTree = keys.wasOpened
-            content.hasStream = others[WatchScreen.self].selected != nil
+        content.focus = panel
+        content.tabs = tabs
+        let layout = OverviewLayout(body: body, content, enlarged: enlargedPanel)
+        // The steps need their width, which does not depend on them.
+        guard enlargedPanel == nil, layout.tabs == nil, !layout.events.isEmpty, let election = recentElection else {
+            return layout
         }
-        // In a low window, the events replace it when something happens.
-        content.hasGuide = offersGuide && !content.hasTree && (!state.isTouched || SizeClass(body) == .large)
-        content.hasElection = recentElection != nil
-        return OverviewLayout(body: body, content, enlarged: enlargedPanel)
+        content.steps = max(1, stepRows(of: election, width: layout.events.content.columns).joined().count)
+        return OverviewLayout(body: body, content)
+    }
+
+    /// A narrow window has these behind the stream. In a playground, Chaos has the events, and the headline the steps.
+    private var tabs: [PanelTabs.Tab] {
+        guard cluster.kind == .attached || replay != nil else { return [] }
+        let stream = PanelTabs.Tab(.keyStream, "3 Watch")
+        let events = PanelTabs.Tab(.events, "Events")
+        let limits = cluster.kind == .attached ? [PanelTabs.Tab(.limits, "Limits")] : []
+        return replay == nil ? [stream] + limits + [events] : [events] + limits + [stream]
     }
 }
 
 struct OverviewState: Sendable {
-    /// Something has happened in this playground.
-    var isTouched = false
     var hasSelectedLeader = false
     /// The table of the nodes has the place of the diagram.
     var prefersTable: Bool = false
-    var stream = StreamPreview()
+    var showsStream = false
+    /// The election that is being replayed.
+    var replayed: (number: Int, player: StepPlayer)?
+    /// nil: the diagram shows the verdict.
+    var scene: ElectionScene?
     /// They are computed once in this second.
     var latencies: [LatencyCurve] = []
     var second: Int64?
 }
 
 enum OverviewVerb: ScreenVerb {
-    case switchTable
+    case switchTable, slowMotion, play
     /// A scenario opens this view to show its faults.
     case stopScenario
 }
@@ -186,12 +210,13 @@ enum OverviewVerb: ScreenVerb {
 extension Panel {
     package static let events = Panel("events")
     static let election = Panel("overview election")
+    static let limits = Panel("overview limits")
     static let course = Panel("overview course")
     static let keyTree = Panel("overview tree")
     static let keyStream = Panel("overview stream")
 
     /// The view of which an Overview's panel shows a part.
-    fileprivate var view: ViewID? {
+    var view: ViewID? {
         switch self {
         case .election: .elections
         case .course: .latency

@@ -5,8 +5,14 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension OverviewScreen {
-    /// With what the clients of the workload, or the last backup, show.
     var sentence: Sentence {
+        var sentence = electionSentence ?? addingElection(to: healthSentence)
+        sentence.offers = offerLines
+        return sentence
+    }
+
+    /// With what the clients of the workload, or the last backup, show.
+    private var healthSentence: Sentence {
         var sentence = clusterSentence
         if problemToRepair(at: selectedMember) != nil {
             sentence.facts = [[Span("↵", .key, .bold), Span(" repair", .dim)]]
@@ -21,7 +27,6 @@ extension OverviewScreen {
             case let shares = limits.compactMap(\.share), let highest = shares.max(), highest <= Limit.warningShare {
             sentence.line.texts.insert(sentence.line.texts[0] + " No limit is near.", at: 0)
         }
-        if sentence.next == nil { sentence.next = failoverLine ?? (sentence.tone == .good ? shopRateTip : nil) }
         return sentence
     }
 
@@ -39,16 +44,27 @@ extension OverviewScreen {
         drawDiagram(&canvas, layout)
         drawNodes(&canvas, layout.table, isBelowDiagram: !layout.diagram.isEmpty)
         drawLimits(&canvas, layout.limits)
-        other(MembersScreen.self).drawDetails(&canvas, layout.details)
         drawCourse(&canvas, layout.course)
-        drawGuide(&canvas, layout.guide)
         drawElection(&canvas, layout.election)
         let rate = layout.course.isEmpty ? rates.perSecond.last ?? nil : nil
-        drawEvents(&canvas, layout.events, .events, right: rate.map { [Span("\(Format.count($0)) writes/s  ", .text)] } ?? [])
+        let facts = rate.map { [Span("\(Format.count($0)) writes/s  ", .text)] } ?? []
+        drawEvents(&canvas, layout.events, .events, right: facts, only: events(beside: layout))
         if !layout.tree.isEmpty {
             other(KeysScreen.self).drawPreview(&canvas, layout.tree, isFocused: panel == .keyTree)
         }
-        state.stream.draw(&canvas, layout.stream, isFocused: panel == .keyStream, in: self)
+        guard !layout.stream.isEmpty else { return }
+        other(WatchScreen.self).drawPreview(&canvas, layout.stream, isFocused: panel == .keyStream) {
+            title(of: .keyStream) + $0
+        }
+        drawEmptyStartHint(&canvas, below: layout.stream)
+    }
+
+    /// The title of a panel that may be a tab.
+    func title(of panel: Panel) -> [Span] {
+        if let tab = panelTabs(bodyRect)?.tabs.first(where: { $0.panel == panel }) {
+            return tabbed([Span(tab.title)], of: panel)
+        }
+        return panel.view?.panelTitle ?? [Span("Usage and limits", .title, .bold)]
     }
 
     // MARK: Nodes

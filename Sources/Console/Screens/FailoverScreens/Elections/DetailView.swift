@@ -30,17 +30,11 @@ extension ElectionsScreen {
         }
     }
 
-    /// `put /orders/8812`
-    static func call(of entry: FrameEntry) -> String {
-        let key = Format.fitted(ClientText.safe(entry.key), 40)
-        return ClientText.safe(entry.operation) + (key.isEmpty ? "" : " " + key)
-    }
-
     private func content(of detail: EntryDetail) -> [String] {
         guard let entry = detail.entry else {
             return ["The nodes describe only their newest entries.", "Its content is not reported."]
         }
-        let call = Self.call(of: entry)
+        let call = PictureText.call(of: entry)
         guard entry.proposer != .none else { return ["\(call), written by the cluster itself", call] }
         let node = name(of: entry.proposer)
         guard let waiter = detail.waiter else { return ["\(call), sent to \(node). No caller waits for it.", call] }

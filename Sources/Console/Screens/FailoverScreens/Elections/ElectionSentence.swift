@@ -5,19 +5,18 @@ import QuarterdeckWidgets
 
 /// The two lines above the panels: who took over, how long writes stopped, and why.
 extension ElectionsScreen {
-    /// The usual time limit of a request.
-    private static let longWait = TimeSpan.seconds(5)
-
     /// An election that is under way in the picture comes first. The news of the logs replace the second line, except
     /// in the story of an election.
     var sentence: Sentence {
         let isCloseUp = state.layoutKind == .closeUp
-        let news = (isCloseUp || state.selection == nil ? logNews : nil).map {
+        let text = pictureText
+        let since = moment == nil ? .distantPast : shown?.lostAt ?? .distantPast
+        let news = (isCloseUp || state.selection == nil ? text.logNews(since: since) : nil).map {
             Sentence.Line(tone: .warning, texts: $0)
         }
         let isPast = moment != nil
         if let election = isPast ? shown : world.elections.pending, isCloseUp || !isPast,
-            let line = headline(of: election)
+            let line = text.headline(of: election)
         {
             return Sentence(line: line, next: news ?? storyLine(of: election))
         }
@@ -50,7 +49,7 @@ extension ElectionsScreen {
             let previous = election.previous, problems.contains(where: { $0.kind == .cutOff(previous) }),
             verdict.leader == election.leader
         {
-            var line = (election.isSlowed ? slowedSentence(of: election) : takeoverSentence(of: election)).line
+            var line = takeoverSentence(of: election).line
             if line.tone == .good { line.tone = .neutral }
             return Sentence(line: line, next: members.line)
         }
@@ -60,14 +59,13 @@ extension ElectionsScreen {
             return sentence
         }
         guard election.electedAt != nil else {
-            let length = Format.span(elapsed(world.elections.clock, in: election))
-            return Sentence(.bad, "No leader for \(length): writes wait.", next: storyLine(of: election))
+            return Sentence(line: resultLine(of: election), next: storyLine(of: election))
         }
         if election.cause == .firstLeader {
             let leads = "\(name(election.leader)) leads term \(election.term)"
             return Sentence(.good, "\(leads), the first known leader.", "\(leads).")
         }
-        return election.isSlowed ? slowedSentence(of: election) : takeoverSentence(of: election)
+        return takeoverSentence(of: election)
     }
 
     /// A log that is not understood must not look like a quiet night. nil: no log is read.
@@ -88,37 +86,19 @@ extension ElectionsScreen {
 
     private var lastElectionLine: Sentence.Line? {
         guard let last = world.elections.elections.last(where: { $0.cause != .firstLeader }) else { return nil }
-        let age = Format.age(milliseconds: (world.elections.clock - last.end) / 1_000)
+        let age = Format.age(world.elections.clock.since(last.end))
         let change = "Last election \(age) ago: \(takeover(in: last))"
         let rest = last.isSlowed ? ", in slow motion." : ". " + last.outageText
         return Sentence.Line(tone: .neutral, texts: [change + rest, change + "."])
     }
 
     /// It has a tick only if calls of every program were answered after the fault, and none was harmed.
+    /// In slow motion, programs wait in real time and time out. That says nothing about a real failover.
     private func takeoverSentence(of election: Election) -> Sentence {
-        let number = isLatest(election) ? "" : "Election \(election.number): "
-        let (change, outage) = (number + takeover(in: election) + ".", election.outageText)
-        var texts = ["\(change) \(outage)", "\(name(election.leader)) took over. \(outage)", outage]
-        let programs = programSentence(of: election)
-        var tone: Sentence.Tone = programs?.tone ?? .good == .good ? .good : .neutral
-        if election.record.outage == nil { tone = .neutral }
-        if election.record.outage?.atLeast ?? .zero >= Self.longWait { tone = .warning }
-        if let lost = election.check?.lost, lost > 0 {
-            let loss = "\(Format.plural(Int64(lost), "acknowledged write")) lost."
-            (tone, texts) = (.bad, ["\(texts[0]) \(loss)", "\(change) \(loss)", loss])
-        } else if election.check != nil {
-            texts.insert(texts[0] + " No write was lost.", at: 0)
-        }
-        return Sentence(line: Sentence.Line(tone: tone, texts: texts), next: storyLine(of: election, programs))
-    }
-
-    /// Programs wait in real time and time out, which says nothing about a real failover. So they are left out.
-    private func slowedSentence(of election: Election) -> Sentence {
-        let change = takeover(in: election)
-        let length = Format.exact(elapsed(election.electedAt ?? election.lostAt, in: election))
-        return Sentence(
-            .good, "\(change). No leader for \(length), by the nodes' clocks.", "\(change) in \(length).", change + ".",
-            next: storyLine(of: election))
+        var line = resultLine(of: election, isNumbered: !isLatest(election))
+        let programs = election.isSlowed ? nil : programSentence(of: election)
+        if line.tone == .good, programs?.tone ?? .good != .good { line.tone = .neutral }
+        return Sentence(line: line, next: storyLine(of: election, programs))
     }
 
     private func isLatest(_ election: Election) -> Bool { election.number == world.elections.newest?.number }
@@ -127,7 +107,7 @@ extension ElectionsScreen {
 
     /// The cause and the votes. A harmed program replaces the votes, and its remedy may replace the cause.
     private func storyLine(of election: Election, _ programs: Sentence.Line? = nil) -> Sentence.Line {
-        let cause = reason(for: election) + "."
+        let cause = causeText(of: election) + "."
         if let programs, programs.tone == .warning {
             return Sentence.Line(tone: .warning, texts: programs.texts.flatMap { ["\(cause) \($0)", $0] })
         }
@@ -136,26 +116,5 @@ extension ElectionsScreen {
         let whole = term + (election.votes > 0 ? ", with \(election.votes) of \(election.voters) votes." : ".")
         let texts = (programs?.texts ?? []).map { "\(whole) \($0)" } + [whole, term + ".", cause]
         return Sentence.Line(tone: .neutral, texts: texts)
-    }
-
-    private func reason(for election: Election) -> String {
-        let previous = name(election.previous)
-        switch election.cause {
-        case .fault(let words, "you"): return FaultText.byYou(words)
-        case .fault(let words, let by): return "\(by): \(words)"
-        case .transfer(_, true): return "You transferred leadership from \(previous)"
-        case .transfer: return "\(previous) transferred its leadership"
-        case .stopped(let node, _): return "\(name(node)) was stopped"
-        case .died(let node): return "\(name(node)) went down"
-        case .connectionLost(let node): return "The connection to \(name(node)) broke"
-        case .majorityLost(let nodes):
-            let names = Format.list(nodes.map { name($0) }.sorted())
-            return "Too few voters ran: \(names) \(nodes.count == 1 ? "was" : "were") down"
-        case .steppedDown(let node, let reason): return "\(name(node)) stepped down: \(reason)"
-        case .timer(let node): return "\(name(node)) received nothing from \(previous)"
-        case .silent, .stalled, .logged: return election.causeText
-        case .unknown where election.isOutline: return "The cause is not visible from outside"
-        case .firstLeader, .unknown: return "The reason is not known"
-        }
     }
 }

@@ -26,17 +26,18 @@ struct ElectionsLayout: Hashable {
     /// One panel has the whole window.
     init(body: Rect, enlarged: Panel) { places[enlarged] = body }
 
-    init(body: Rect, _ kind: Kind, nodes: Int) {
+    /// - Parameter rows: those of the longest election so far, and those of the list of all.
+    init(body: Rect, _ kind: Kind, nodes: Int, rows: (steps: Int, elections: Int) = (0, 0)) {
         let rest = body
         // The nodes and their lanes both need a title, a head, a foot and a blank row.
         let band = min(max(1, nodes) + 4, rest.rows - 8)
         switch kind {
-        case .story: placeStory(in: rest, band: band, SizeClass(body))
+        case .story: placeStory(in: rest, band: band, SizeClass(body), rows: rows)
         case .closeUp: placeCloseUp(in: rest, band: band, SizeClass(body))
         }
     }
 
-    private mutating func placeStory(in body: Rect, band: Int, _ size: SizeClass) {
+    private mutating func placeStory(in body: Rect, band: Int, _ size: SizeClass, rows: (steps: Int, elections: Int)) {
         var rest = body
         let spare = rest.rows - 2 * band - Self.stepRows
         guard spare >= 0 else {
@@ -45,7 +46,11 @@ struct ElectionsLayout: Hashable {
         }
         let hasList = size == .large && spare >= 18
         places[.timeline] = rest.takeTop(band + min(spare, hasList ? 11 : 7))
-        var steps = rest.takeTop(hasList ? Self.stepRows + min(4, spare - 18) : rest.rows - band)
+        let usual = Self.stepRows + min(4, spare - 18)
+        var steps =
+            hasList
+            ? rest.takeTop(usual, wanted: max(usual, rows.steps + 2), below: band + max(1, rows.elections) + 3)
+            : rest.takeTop(rest.rows - band)
         let isWide = body.columns >= Self.wideColumns
         if isWide { places[.cost] = steps.takeRight(body.columns * 4 / 10) }
         places[.steps] = steps

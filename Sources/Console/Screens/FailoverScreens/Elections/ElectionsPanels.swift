@@ -14,7 +14,8 @@ extension ElectionsScreen {
     /// The layout of the whole view, also while one panel is enlarged.
     private var fullLayout: ElectionsLayout {
         let body = isSmall ? ScreenLayout(ScreenLayout.full).body : bodyRect
-        return ElectionsLayout(body: body, layoutKind, nodes: world.elections.lanes.count)
+        return ElectionsLayout(
+            body: body, layoutKind, nodes: world.elections.lanes.count, rows: (state.mostSteps, state.list.count))
     }
 
     var layout: ElectionsLayout { enlargedPanel.map { ElectionsLayout(body: bodyRect, enlarged: $0) } ?? fullLayout }

@@ -103,13 +103,7 @@ extension ElectionsScreen {
             ElectionsVerb.experiment, "experiment", "Guided experiment",
             "Follow prompts to cause a split vote, a refused vote or a lost write.", keys: ["e"], in: .elections,
             rank: 30, menu: 12, obstacle: \.experimentObstacle),
-        action(
-            ElectionsVerb.slowMotion, "slow-motion", "Slow motion",
-            "Run the nodes at a tenth of their speed, or at normal speed again.", keys: ["S"], in: .elections,
-            hint: "slow  ", rank: 12, menu: 7, changes: .cluster, obstacle: \.timeObstacle,
-            states: .toggle(
-                { $0.timeMode == .slow }, "slow motion is",
-                on: ("on", "slowmo, slow mo, slow down time, slow election"), off: ("off", "normal speed"))),
+        .slowMotion(ElectionsVerb.slowMotion, in: .elections, rank: 12, menu: 7),
         action(
             ElectionsVerb.holdTime, "hold-time", "Hold time", "Stop the nodes' clocks, or let them run again.",
             keys: ["F"], in: .elections, hint: "hold time", rank: 27, menu: 13, changes: .cluster,
@@ -136,10 +130,6 @@ extension ElectionsScreen {
             "Send one test write through the selected node.", phrases: "propose entry", keys: ["E"], in: .elections,
             rank: 29, menu: 17, changes: .selection, obstacle: \.runningNodeObstacle),
     ]
-
-    var timeObstacle: Obstacle? {
-        elections.hasTime ? nil : Obstacle("this needs a playground whose nodes run inside the console", .lasting)
-    }
 
     var experimentObstacle: Obstacle? {
         timeObstacle ?? readOnlyObstacle
@@ -186,13 +176,13 @@ extension ElectionsScreen {
     private var runningNodeObstacle: Obstacle? {
         if let timeObstacle { return timeObstacle }
         guard let member = selectedMember else { return "no node yet" }
-        let isDown = elections.picture(at: present)[member.id]?.state == .down
+        let isDown = elections.picture(at: elections.present)[member.id]?.state == .down
         return isDown ? "\(member.name) is down: R restarts it" : nil
     }
 
     private var timerObstacle: Obstacle? {
         if let runningNodeObstacle { return runningNodeObstacle }
-        guard let member = selectedMember, elections.picture(at: present)[member.id]?.timer == nil else {
+        guard let member = selectedMember, elections.picture(at: elections.present)[member.id]?.timer == nil else {
             return nil
         }
         return "\(member.name) has no running election timer: ↑↓ select a follower"

@@ -35,6 +35,11 @@ struct ElectionsScreen: Screen {
     }
     var enlargedPanel: Panel? { isSmall || isEnlarged ? panel : nil }
 
+    func selectionPanel(of verb: Verb) -> Panel? {
+        if verb.isOne(of: [ElectionsVerb.dropMessage]) { return .messages }
+        return verb.isOne(of: [ElectionsVerb.killNode, .fireTimer, .writeEntry]) ? .nodes : nil
+    }
+
     /// The election that steps and cost are about.
     var shown: Election? {
         guard let selection = state.selection else { return elections.newest }
@@ -44,7 +49,7 @@ struct ElectionsScreen: Screen {
     /// Timers and messages move smoothly in slow motion and in the first seconds of an election. Otherwise only the
     /// timeline moves, by columns.
     var due: Moment? {
-        let isElecting = elections.pending.map { isNews($0.lostAt) } ?? false
+        let isElecting = elections.pending.map { pictureText.isNews($0.lostAt) } ?? false
         let isRunning = timeMode == .slow || timeMode == .normal && isElecting
         if isRunning, state.step == nil, picture.hasFrames {
             return now.advanced(byMilliseconds: Model.animationMilliseconds)

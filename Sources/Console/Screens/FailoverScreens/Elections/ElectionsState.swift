@@ -20,6 +20,8 @@ struct ElectionsState: Sendable {
     var list = ListPanel<Int>()
     /// The steps of the election that is shown.
     var steps = ListCursor()
+    /// Their panel only grows, so that the list of elections does not move with its selection.
+    var mostSteps = 0
     var bookmark: Int?
     /// The election that is compared with the shown one; nil: the median of all.
     var compared: Int?

@@ -94,7 +94,8 @@ extension ElectionsScreen {
         case .append(_, 0, let commit):
             return ["no new entry; committed up to \(Format.count(commit))", "no new entry"]
         case .append(let after, let count, _):
-            return ["store \(entries(after + 1...after + UInt64(max(1, count))))", "store entries"]
+            let entries = PictureText.entries(after + 1...after + UInt64(max(1, count)))
+            return ["store \(entries)", "store entries"]
         case .appendAccepted(let index): return ["my log equals yours up to \(Format.count(index))", "stored"]
         case .appendRejected(let index): return ["I do not have your entry \(Format.count(index))", "logs differ"]
         case .heartbeat: return ["heartbeat: I lead term \(term)", "heartbeat"]
@@ -106,12 +107,5 @@ extension ElectionsScreen {
         case .readReply: return ["answer to your clients' read", "answer"]
         case .snapshotReply: return ["answer to your snapshot", "answer"]
         }
-    }
-
-    /// `entry 412`, `entries 412 and 413`, `entries 412 to 420`.
-    static func entries(_ indexes: ClosedRange<UInt64>) -> String {
-        let (first, last) = (indexes.lowerBound, indexes.upperBound)
-        guard first < last else { return "entry \(Format.count(first))" }
-        return "entries \(Format.count(first)) \(last == first + 1 ? "and" : "to") \(Format.count(last))"
     }
 }

@@ -124,6 +124,7 @@ extension ElectionsScreen {
         guard let shown else { return }
         state.list.select(shown.number)
         let count = self.steps(of: shown).count
+        state.mostSteps = max(state.mostSteps, count)
         // The newest step is in sight while an election is under way, and in the few rows of the close-up.
         let showsNewest = shown.electedAt == nil || layoutKind == .closeUp && panel != .steps
         state.steps.resize(to: count, selecting: state.step ?? (showsNewest ? count - 1 : 0))

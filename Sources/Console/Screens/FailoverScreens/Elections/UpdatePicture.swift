@@ -7,52 +7,31 @@ import QuarterdeckWidgets
 /// The moment of the picture, its open entry, the replay of an election, and the keys of slow motion.
 extension ElectionsScreen {
     var picture: ClusterPicture { state.picture }
-    var timeMode: ClusterTime.Mode { elections.time.now.mode }
+    var pictureText: PictureText { PictureText(state.picture, state.ballots, in: elections) }
     var isHeld: Bool { timeMode == .held || timeMode == .stepping }
 
     // MARK: The moment
-
-    /// The ticks of `Model.animationMilliseconds` that a replay spends on a step.
-    private static func restTicks(on step: Election.Step) -> Int { step.lastAt == nil ? 18 : 36 }
-
-    /// The console's clock has whole milliseconds, so this is the end of the current one.
-    var present: Moment { elections.clock.later(by: .microseconds(999)) }
 
     /// The time that the picture shows. nil: the present.
     var moment: Moment? {
         guard let step = state.step, let election = shown else { return nil }
         let steps = self.steps(of: election)
         guard steps.indices.contains(step) else { return nil }
-        let (first, last) = (steps[step].at, Self.moment(of: step, in: steps))
-        guard let ticks = state.playedTicks else { return last }
-        // A request for votes travels, and then the responses do.
-        let rest = Self.restTicks(on: steps[step])
-        guard ticks > rest, step + 1 < steps.count else {
-            return first.later(by: last.since(first) * Int64(min(ticks, rest)) / Int64(rest))
-        }
-        let gap = max(.zero, steps[step + 1].at.justBefore.since(last))
-        return last.later(by: gap * Int64(min(ticks - rest, ticksToCross(gap))) / Int64(ticksToCross(gap)))
+        guard let ticks = state.playedTicks else { return StepPlayer.end(of: step, in: steps) }
+        return StepPlayer(step: step, ticks: ticks).moment(in: steps)
     }
-
-    /// A step of several nodes shows the last of them, unless the next step comes first.
-    private static func moment(of step: Int, in steps: [Election.Step]) -> Moment {
-        let limit = step + 1 < steps.count ? steps[step + 1].at.justBefore : .distantFuture
-        return max(steps[step].at, min(steps[step].lastAt ?? .distantPast, limit))
-    }
-
-    /// Steps are microseconds or seconds apart. A long gap gets the time to show the timers running.
-    private func ticksToCross(_ gap: TimeSpan) -> Int { gap >= .milliseconds(100) ? 50 : 10 }
 
     var isAnimated: Bool { state.playedTicks != nil }
 
     mutating func animate() {
         guard let ticks = state.playedTicks else { return }
         let steps = shown.map { self.steps(of: $0) } ?? []
-        guard let step = state.step, step + 1 < steps.count else { return state.playedTicks = nil }
-        let gap = max(.zero, steps[step + 1].at.justBefore.since(Self.moment(of: step, in: steps)))
-        let isOver = ticks >= Self.restTicks(on: steps[step]) + ticksToCross(gap)
-        if isOver { state.step = step + 1 }
-        state.playedTicks = isOver ? 0 : ticks + 1
+        // The last step stays selected, so it needs no time of its own.
+        guard let step = state.step, step + 1 < steps.count,
+            let next = StepPlayer(step: step, ticks: ticks).next(in: steps)
+        else { return state.playedTicks = nil }
+        if next.step != step { state.step = next.step }
+        state.playedTicks = next.ticks
     }
 
     /// Plays the election from the selected step, or from its start.
@@ -61,15 +40,16 @@ extension ElectionsScreen {
         if state.step.map({ $0 + 1 >= self.steps(of: election).count }) ?? true { state.step = 0 }
         moved(in: .steps)
         state.playedTicks = 0
-        state.isReplaying = elections.picture(at: election.lostAt).hasFrames
+        state.isReplaying = elections.hasFrames(at: election.lostAt)
         panel = isSmall && state.isReplaying ? .nodes : .steps
     }
 
     mutating func settlePicture() {
         let moment = moment
-        state.picture = elections.picture(at: moment ?? present)
+        state.picture = elections.picture(at: moment ?? elections.present)
         if moment == nil { state.picture.complete(from: cluster, samples: samples) }
-        let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && isNews($0.end) ? $0 : nil }
+        let text = pictureText
+        let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && text.isNews($0.end) ? $0 : nil }
         let election = state.selection == nil ? elections.pending ?? recent : shown
         state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
         settleFocus()
@@ -111,11 +91,11 @@ extension ElectionsScreen {
         switch verb {
         case .play: return switchPlay()
         case .experiment: return nextExperiment()
-        case .slowMotion: change(timeMode == .slow ? .normal : .slow)
-        case .holdTime: change(!isHeld ? .hold : state.runsSlowly ? .slow : .normal)
-        case .stepTime: change(.step)
-        case .dropMessage: if let flight = selectedMessage?.flight { change(.drop(flight)) }
-        case .fireTimer: if let member = selectedMember { change(.fireTimer(member.id)) }
+        case .slowMotion: switchSlowMotion()
+        case .holdTime: changeTime(!isHeld ? .hold : state.runsSlowly ? .slow : .normal)
+        case .stepTime: changeTime(.step)
+        case .dropMessage: if let flight = selectedMessage?.flight { changeTime(.drop(flight)) }
+        case .fireTimer: if let member = selectedMember { changeTime(.fireTimer(member.id)) }
         case .killNode: if let member = selectedMember { strike("kill", .kill(member.id), member) }
         case .writeEntry: if let member = selectedMember { write(through: member) }
         default: break
@@ -126,19 +106,6 @@ extension ElectionsScreen {
         } else if panel != .messages {
             panel = .nodes
         }
-    }
-
-    private mutating func change(_ command: TimeCommand) {
-        let act =
-            switch command {
-            case .normal: "normal speed"
-            case .slow: "slow motion"
-            case .hold: "hold"
-            case .step: "step"
-            case .drop: "drop the message"
-            case .fireTimer(let node): "fire the timer of \(name(of: node))"
-            }
-        send(Errand(act, receipt: act) { .time($0, command) })
     }
 
     private mutating func write(through member: MemberState) {

@@ -25,7 +25,10 @@ extension LatencyScreen {
     }
 
     func chartLayout(_ rect: Rect) -> ChartLayout {
-        ChartLayout(rect, suspects: showsAllFigures ? state.diagnosis?.suspects.count ?? 0 : nil)
+        let diagnosis = state.diagnosis
+        // The causes of a slowdown have a row each, and the unexplained rest has one.
+        let parts = diagnosis.flatMap { $0.isSlower ? $0.causes.count + 1 : nil } ?? .max
+        return ChartLayout(rect, suspects: showsAllFigures ? diagnosis?.suspects.count ?? 0 : nil, parts: parts)
     }
 
     func drawChart(_ canvas: inout Canvas, _ rect: Rect) {

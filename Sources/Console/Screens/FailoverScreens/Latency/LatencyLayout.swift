@@ -1,7 +1,7 @@
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The panels of the Latency screen. An empty rectangle has no place. The figures never change the layout.
+/// The panels of the Latency screen. An empty rectangle has no place.
 struct LatencyLayout: Hashable {
     /// The chart of whole calls, and below it the parts.
     var chart = Rect.empty
@@ -14,8 +14,10 @@ struct LatencyLayout: Hashable {
     /// Except on large screens, the two lists share one place.
     var tabs: PanelTabs?
 
-    /// - Parameter isEnlarged: the focused panel fills the body.
-    init(body: Rect, focus: Panel, isEnlarged: Bool, hasWorkload: Bool) {
+    /// - Parameters:
+    ///   - isEnlarged: the focused panel fills the body.
+    ///   - rows: those of the programs or the nodes, whichever are more, and those of the slowest calls.
+    init(body: Rect, focus: Panel, isEnlarged: Bool, hasWorkload: Bool, rows: (upper: Int, slow: Int) = (0, 0)) {
         var rest = body
         // Above the row for the last action, which is also the blank row of the lowest panels.
         if hasWorkload { workload = Rect(column: body.column, row: body.endRow - 2, columns: body.columns, rows: 1) }
@@ -30,7 +32,7 @@ struct LatencyLayout: Hashable {
         }
         chart = rest.takeTop(min(24, max(12, body.rows * 57 / 100)))
         if SizeClass(body) == .large {
-            callers = rest.takeTop(rest.rows / 2)
+            callers = rest.takeTop(rest.rows / 2, wanted: max(3, rows.upper) + 3, below: rows.slow + 4)
             members = callers.takeRight(body.columns * 42 / 100)
             slow = rest
         } else {
@@ -49,8 +51,10 @@ struct ChartLayout: Hashable {
     var parts = Rect.empty
     var source = Rect.empty
 
-    /// - Parameter suspects: their number, if all figures are shown. They come first where rows are few.
-    init(_ panel: Rect, suspects: Int?) {
+    /// - Parameters:
+    ///   - suspects: their number, if all figures are shown. They come first where rows are few.
+    ///   - count: the parts that there are to show.
+    init(_ panel: Rect, suspects: Int?, parts count: Int) {
         var rest = panel.content
         if let suspects {
             let spare = rest.rows - suspects
@@ -61,7 +65,7 @@ struct ChartLayout: Hashable {
             return
         }
         let isRoomy = rest.rows >= 10
-        parts = rest.takeBottom(min(rest.rows >= 14 ? 4 : 3, (rest.rows - 1) / 2))
+        parts = rest.takeBottom(min(rest.rows >= 14 ? 4 : 3, (rest.rows - 1) / 2, max(3, count)))
         if isRoomy {
             partsTitle = rest.takeBottom(1)
             _ = rest.takeBottom(1)

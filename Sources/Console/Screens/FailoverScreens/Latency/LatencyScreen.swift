@@ -22,7 +22,9 @@ struct LatencyScreen: Screen {
 
     func layout(_ body: Rect) -> LatencyLayout {
         // A small window has no row for the workload.
-        LatencyLayout(body: body, focus: panel, isEnlarged: enlargedPanel != nil, hasWorkload: hasWorkload && !isSmall)
+        LatencyLayout(
+            body: body, focus: panel, isEnlarged: enlargedPanel != nil, hasWorkload: hasWorkload && !isSmall,
+            rows: (max(state.callers.count, cluster.members.count), state.slow.count))
     }
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
@@ -35,7 +37,10 @@ struct LatencyScreen: Screen {
     /// The way of the selected call is beside the slowest calls.
     func listPart(of panel: Panel, _ inside: Rect) -> Rect {
         var rest = inside
-        if panel == .slow, inside.columns >= 76 { _ = rest.takeRight(inside.columns * 45 / 100) }
+        // A violation has no trace, and a long text.
+        if panel == .slow, inside.columns >= 76, selectedCall != nil || violations.isEmpty {
+            _ = rest.takeRight(max(40, inside.columns * 45 / 100))
+        }
         return rest
     }
 

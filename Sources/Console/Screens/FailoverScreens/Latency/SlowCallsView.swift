@@ -108,7 +108,7 @@ extension LatencyScreen {
             return drawLines([[call.failure.map { Span($0, .bad) } ?? Span(unsampled, .faint)]], &canvas, rest)
         }
         let longest = steps.compactMap(\.length).max()
-        let width = min(steps.map(\.title.cellWidth).max() ?? 0, rest.columns * 3 / 5 - 5)
+        let width = min(steps.map(\.title.cellWidth).max() ?? 0, max(8, rest.columns - 16))
         let cells = max(1, rest.columns - width - 11)
         func cellCount(_ time: TimeSpan) -> Int { time.chartValue * cells / max(1, call.took.chartValue) }
         // Where rows are few, the short steps go.

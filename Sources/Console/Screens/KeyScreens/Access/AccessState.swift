@@ -102,7 +102,11 @@ struct AccessLayout: Hashable {
     var matrix = Rect.empty
     var test: Rect
 
-    init(body: Rect, enlarged: Panel? = nil) {
+    /// - Parameter rights: the rows of the selected user's or role's permissions, with their remarks.
+    init(
+        body: Rect, users userCount: Int = 0, roles roleCount: Int = 0, rights rightCount: Int = 0,
+        enlarged: Panel? = nil
+    ) {
         var rest = body
         if let enlarged {
             users = enlarged == .users ? rest : .empty
@@ -113,9 +117,12 @@ struct AccessLayout: Hashable {
         }
         test = rest.takeBottom(max(8, rest.rows * 2 / 5))
         var left = rest.takeLeft(max(30, min(70, body.columns * 35 / 100)))
-        roles = left.takeBottom(max(5, left.rows * 2 / 5))
-        users = left
-        if rest.rows >= 16 { matrix = rest.takeBottom(rest.rows * 3 / 5) }
+        // A list may get a row for its filter, or a text in place of its rows.
+        users = left.takeTop(left.rows - max(5, left.rows * 2 / 5), wanted: userCount + 3, below: max(2, roleCount) + 3)
+        roles = left
         rights = rest
+        guard rest.rows >= 16 else { return }
+        rights = rest.takeTop(rest.rows - rest.rows * 3 / 5, wanted: max(2, rightCount) + 3, below: userCount + 3)
+        matrix = rest
     }
 }

@@ -4,8 +4,14 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension AccessScreen {
+    func layout(_ body: Rect) -> AccessLayout {
+        AccessLayout(
+            body: body, users: state.control?.users.count ?? 0, roles: state.control?.roles.count ?? 0,
+            rights: state.rightList.count + rightRemarks.count, enlarged: enlargedPanel)
+    }
+
     package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
-        let layout = AccessLayout(body: body, enlarged: enlargedPanel)
+        let layout = layout(body)
         return [(.users, layout.users), (.roles, layout.roles), (.rights, layout.rights), (.test, layout.test)]
     }
 
@@ -17,7 +23,7 @@ extension AccessScreen {
     }
 
     package func draw(_ canvas: inout Canvas, _ body: Rect) {
-        let layout = AccessLayout(body: body, enlarged: enlargedPanel)
+        let layout = layout(body)
         drawUsers(&canvas, layout.users)
         drawRoles(&canvas, layout.roles)
         drawRights(&canvas, layout.rights)

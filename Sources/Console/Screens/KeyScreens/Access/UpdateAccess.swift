@@ -128,6 +128,6 @@ extension AccessScreen {
 
     package mutating func point(at position: Position, step: Int, in body: Rect) {
         // The row of the key, above the list.
-        if panel == .test, step == 0, position.row == AccessLayout(body: body, enlarged: enlargedPanel).test.row + 1 { state.isTyping = true }
+        if panel == .test, step == 0, position.row == layout(body).test.row + 1 { state.isTyping = true }
     }
 }

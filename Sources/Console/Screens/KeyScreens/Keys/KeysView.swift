@@ -12,6 +12,12 @@ extension KeysScreen {
             isComparing: state.comparison != nil, valueLines: state.value.shownLineCount, enlarged: enlargedPanel)
     }
 
+    /// The panel of the value names the selected key, and the history does not.
+    package func selectionPanel(of verb: Verb) -> Panel? {
+        guard enlargedPanel == .history, case .own(let own) = verb, let verb = own.verb as? KeysVerb else { return nil }
+        return verb.takesSelection || verb == .setValue ? .tree : nil
+    }
+
     /// A directory has no history, and neither has a key of another directory.
     package func canFocus(_ panel: Panel) -> Bool {
         panel != .history || state.selectedKey != nil && state.directory == nil && state.comparison?.from.isDirectory != true

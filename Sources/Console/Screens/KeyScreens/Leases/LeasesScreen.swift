@@ -36,9 +36,14 @@ package struct LeasesScreen: Screen {
     }
 
     package static let lists: [Panel: PanelList<LeasesScreen>] = [
-        .leaseList: PanelList(\.state.leases.cursor, hasFilter: true, hasFoot: true, order: .sorted),
+        .leaseList: PanelList(
+            \.state.leases.cursor, hasFilter: true, hasFoot: true, resting: .marked, order: .sorted),
         .leaseKeys: PanelList(\.state.keys.cursor, head: 0, resting: .hidden, order: .reversible),
     ]
+
+    package func selectionPanel(of verb: Verb) -> Panel? {
+        verb.isOne(of: [LeasesVerb.renew, .keep, .revoke, .attach]) && enlargedPanel == nil ? .leaseList : nil
+    }
 
     package func filterFacts(of panel: Panel) -> Filter.Facts? { .keys }
     package mutating func filtered(_ panel: Panel) { reorder() }

@@ -115,16 +115,27 @@ struct DirectoryView {
         // Each column has a blank and a mark before it.
         let columns = pane.columns
         let room = area.columns - nameWidth
-        func width(_ index: Int) -> Int {
-            min(room, 2 + min(Self.widestCell, max(columns[index].name.count, columns[index].width)))
-        }
+        let wanted = columns.map { 2 + max($0.name.count, $0.width) }
+        // Long cells share the room that the others leave.
+        let spare = max(0, room - wanted.reduce(0) { $0 + min($1, 2 + Self.widestCell) })
+        let widest = 2 + Self.widestCell + spare / max(1, wanted.count { $0 > 2 + Self.widestCell })
+        func width(_ index: Int) -> Int { min(room, widest, wanted[index]) }
         guard columns.indices.contains(pane.column) else { return }
         var index = pane.column
         while index > 0, (index - 1...pane.column).reduce(0, { $0 + width($1) }) <= room { index -= 1 }
         if index > 0 { canvas.text("← \(index)", area.column, area.row - 1, width: nameWidth, .ink(.faint)) }
+        // The room that is too little for the next column goes to the cells that are cut.
+        var rest = room
+        var end = index
+        while end < columns.count, width(end) <= rest {
+            rest -= width(end)
+            end += 1
+        }
         var x = area.column + nameWidth
-        while index < columns.count, x + width(index) <= area.endColumn {
-            let (column, cells) = (columns[index], width(index) - 2)
+        while index < end {
+            let extra = min(rest, wanted[index] - width(index))
+            rest -= extra
+            let (column, cells) = (columns[index], width(index) + extra - 2)
             let title = Format.fittedTail(KeyNotation.drawn(column.name), cells)
             canvas.text(title, x + 2, area.row - 1, .ink(column.oddRows.isEmpty ? .faint : .text))
             for row in rows {
@@ -136,7 +147,7 @@ struct DirectoryView {
                     canvas.text("▸", x, place.row, .ink(.accent))
                 }
             }
-            x += width(index)
+            x += cells + 2
             index += 1
         }
         if index < columns.count { canvas.text("→", area.endColumn, area.row - 1, .ink(.faint)) }

@@ -43,8 +43,9 @@ extension WatchScreen {
 
     package mutating func advance() {
         if state.firstSeen == nil, let revision = cluster.revision { state.firstSeen = (revision, now) }
-        noteElections()
         let isShown = screen == .watch
+        if !isShown, screen != .overview { endPreview() }
+        noteElections()
         for index in state.sessions.indices {
             let isSelected = index == state.index
             let ticks = state.sessions[index].tickedSecond != now.milliseconds / 1_000
@@ -57,7 +58,7 @@ extension WatchScreen {
             if ticks { state.sessions[index].tick(at: now) }
             if isSelected, isShown || previewRows > 0 {
                 let rows = isShown ? state.sessions[index].list.cursor.visible : previewRows
-                state.sessions[index].listRecent(rows: rows, at: now)
+                state.sessions[index].listRecent(rows: rows, isPreview: !isShown, at: now)
             }
             if let line = state.sessions[index].judge() { raiseAlarm(of: index, at: line) }
             state.sessions[index].trim(limitBytes: state.limitBytes / state.sessions.count)
@@ -87,6 +88,7 @@ extension WatchScreen {
     }
 
     package mutating func settle() {
+        state.previewID = nil
         if exchange(&state.isEntering, with: false), state.sessions.isEmpty { begin() }
         guard let index = state.index else {
             let keys = others[KeysScreen.self]
@@ -109,6 +111,11 @@ extension WatchScreen {
         // A family's sample does not change while the person scrolls through it.
         if panel == .change, state.detailed == .busy, state.detail.isWhole(showsSecrets: console.showsSecrets) {
             return
+        }
+        defer {
+            // Nobody reads a change that the next one replaces within a second.
+            let isRead = isChosen || session.traffic.rates(at: now).events < 1
+            state.sessions[index].mostDetailRows = isRead ? max(session.mostDetailRows, state.detail.rows.count) : 0
         }
         if let burst = selectedBurst(in: session) { return state.detail.show(burst) }
         state.detail.show(
@@ -135,7 +142,7 @@ extension WatchScreen {
             default: continue
             }
             for index in state.sessions.indices where state.sessions[index].openedAt <= event.at {
-                state.sessions[index].note(text, at: event.at)
+                state.sessions[index].note(text, at: event.at, isPassing: true)
             }
         }
     }
@@ -179,11 +186,11 @@ extension WatchSession {
         case .live(let revision): wentLive(at: revision)
         case .resuming(let revision, let reason):
             state = .resuming(since: now)
-            note("\(reason), resuming after rev \(Format.count(revision))", at: now, isBad: true)
+            note("\(reason), resuming after rev \(Format.count(revision))", at: now, isBad: true, isPassing: true)
         case .resumed(let revision, let endpoint, let milliseconds):
             state = .live
             let (after, took) = (Format.count(revision), Format.span(milliseconds: milliseconds))
-            note("resumed on \(endpoint) after rev \(after) in \(took), no event missed", at: now)
+            note("resumed on \(endpoint) after rev \(after) in \(took), no event missed", at: now, isPassing: true)
         case .compacted(let revision, let after):
             state = .live
             guard !isLookingBack || revision > past else { return }
@@ -204,7 +211,7 @@ extension WatchSession {
                 state = .stopped(since: since, reason: reason, nextTry: nextTry)
             } else {
                 state = .stopped(since: now, reason: reason, nextTry: nextTry)
-                note("stands still: \(reason)", at: now, isBad: true)
+                note("stands still: \(reason)", at: now, isBad: true, isPassing: true)
             }
         case .progress(let revision): self.revision = max(revision, self.revision ?? revision)
         case .behind(let seconds): behindSeconds = seconds

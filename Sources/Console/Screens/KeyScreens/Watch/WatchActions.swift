@@ -12,6 +12,7 @@ extension WatchScreen {
             let limit = "this user may read \(access.text): watch one of them"
             return say(access.prefixRefusal(of: target.bytes) ?? limit, .warn)
         }
+        if target != .prefix(Key([])) || revision != nil { endPreview() }
         if let open = state.sessions.first(where: { $0.target == target }), revision == nil {
             state.list.select(open.id)
         } else {

@@ -23,11 +23,15 @@ package struct WatchState: Sendable {
     /// The first revision that the console saw in this history. Earlier times have no known revision.
     var firstSeen: (revision: Revision, at: Moment)?
     var rangAt: Moment?
-    /// The rows of the Overview's panel. 0: it does not show the selected watch.
-    package var previewRows = 0
-    var lastID = 0
-    /// The budget that the watches share.
-    var limitBytes = WatchSession.limitBytes
+    /// The rows of the Overview's panel, which shows the selected watch.
+    var previewRows = 0
+    /// The watch that was opened for that panel. It ends with the Overview, unless the Watch view takes it over.
+    package var previewID: WatchID?
+    private var lastID = 0
+
+    /// The budget that the watches share. The Overview shows only the newest rows, and one change of etcd's largest
+    /// default value, 1.5 MiB, needs 3 MiB.
+    var limitBytes: Int { previewID == nil ? WatchSession.limitBytes : 4 << 20 }
 
     /// The place of the selected watch in `sessions`. nil: no watch is open.
     var index: Int? { list.selected.flatMap { id in sessions.firstIndex { $0.id == id } } }

@@ -163,12 +163,31 @@ extension ClusterReader {
             let below = Sentence.Line(tone: .neutral, texts: [quote, short])
             return Sentence(line: Self.line(of: brief), facts: others(next.count), next: below)
         }
+        let alike = next.prefix { isDown($0) && $0.quotes.isEmpty }
+        if isDown(problem), !alike.isEmpty {
+            let rest = next.dropFirst(alike.count)
+            let line = Self.line(ofDown: [problem] + alike)
+            return Sentence(line: line, facts: others(rest.count - 1), next: rest.first.map(Self.line))
+        }
         if let command = problem.furtherLook, next.isEmpty {
             let texts = ["To see more: \(command)", command, "View 6 has the next step."]
             let below = Sentence.Line(tone: .neutral, texts: texts)
             return Sentence(line: Self.line(of: problem), next: below)
         }
         return Sentence(line: Self.line(of: problem), facts: others(next.count - 1), next: next.first.map(Self.line))
+    }
+
+    private func isDown(_ problem: Problem) -> Bool {
+        if case .down(let id) = problem.kind { verdict[id]?.state == .down && problem.subject != nil } else { false }
+    }
+
+    /// Names all members that are down, and says once what follows from that.
+    private static func line(ofDown problems: [Problem]) -> Sentence.Line {
+        let parts = problems.map { $0.cause.split(separator: ". ") }
+        let effect = parts[0].count > 1 ? " " + parts[0][parts[0].count - 1] : ""
+        let each = parts.map { String($0[0].dropLast($0.count > 1 ? 0 : 1)) + "." }.joined(separator: " ")
+        let all = "\(Format.list(problems.compactMap(\.subject))) are down."
+        return Sentence.Line(tone: line(of: problems[0]).tone, texts: [each + effect, all + effect, all])
     }
 
     /// With the fix, unless the Members screen leads to it. The first sentence of the cause says what is wrong, and the others what follows from it.

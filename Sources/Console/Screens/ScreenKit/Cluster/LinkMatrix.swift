@@ -51,9 +51,9 @@ extension ClusterReader {
             guard let selection, selection.row == row else { continue }
             if let column = selection.column {
                 canvas.background(Rect(column: places.column(column), row: y, columns: places.cellWidth - 1, rows: 1), .select)
-                if focused { canvas.text("▸", places.column(column) - 1, y, .ink(.accent)) }
+                canvas.text("▸", places.column(column) - 1, y, .ink(focused ? .accent : .dim))
             } else {
-                canvas.select(row: y, in: inside, focused: focused)
+                canvas.select(row: y, in: inside, focused: focused, .marked)
             }
         }
     }

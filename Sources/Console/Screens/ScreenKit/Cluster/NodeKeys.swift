@@ -1,6 +1,16 @@
 import QuarterdeckModel
 import QuarterdeckWidgets
 
+extension Verb {
+    /// It acts on the selected node.
+    package var takesNode: Bool { [.kill, .restart, .pause, .isolate, .lead].contains(self) }
+
+    package func isOne<Own: ScreenVerb>(of verbs: [Own]) -> Bool {
+        guard case .own(let own) = self, let verb = own.verb as? Own else { return false }
+        return verbs.contains(verb)
+    }
+}
+
 /// The actions that several screens offer on the selected node or the whole cluster.
 extension CatalogueEntry {
     package static func killNode(_ verb: some ActionVerb = Verb.kill, alias: String? = nil, key: KeyPress = "K", hint: String? = "kill", in context: Context, rank: Int, menu: Int)

@@ -1,6 +1,7 @@
 import QuarterdeckModel
 
-/// Revisions per second, from the cluster's revision against the clock: real with any workload, ours or not.
+/// Revisions per second, from the cluster's revision against the clock: real with any workload, ours or not. The
+/// canary's writes are left out.
 package struct RateSeries: Hashable, Sendable {
     package static let seconds = 600
     /// One entry a second, oldest first; nil while the revision was not known.
@@ -8,6 +9,19 @@ package struct RateSeries: Hashable, Sendable {
     private var lastRevision: Revision?
     private var secondStart: Moment?
     private var atSecondStart: Revision?
+    /// The revisions of the last entries, newest last. The canary reports a write after it has happened.
+    private var recent: [ClosedRange<Revision>?] = []
+    private var canaryRevisions: Set<Revision> = []
+    private static let recentSeconds = 4
+
+    /// A revision may be reported twice.
+    package mutating func leaveOut(canaryRevision revision: Revision) {
+        guard canaryRevisions.insert(revision).inserted,
+            let place = recent.lastIndex(where: { $0?.contains(revision) == true })
+        else { return }
+        let index = perSecond.count - recent.count + place
+        perSecond[index] = perSecond[index].map { max(0, $0 - 1) }
+    }
 
     package mutating func observe(revision: Revision?) {
         // Servers may say anything.
@@ -38,7 +52,15 @@ package struct RateSeries: Hashable, Sendable {
         let elapsed = Int((now - start) / 1_000)
         guard elapsed >= 1 else { return }
         var delta: Int?
-        if let from = atSecondStart, let to = lastRevision { delta = Int(max(0, to.since(from))) / elapsed }
+        var revisions: ClosedRange<Revision>?
+        if let from = atSecondStart, let to = lastRevision {
+            let own = canaryRevisions.count { $0 > from && $0 <= to }
+            delta = (Int(max(0, to.since(from))) - own) / elapsed
+            if from < to { revisions = from + 1...to }
+        }
+        recent = elapsed == 1 ? recent.suffix(Self.recentSeconds - 1) + [revisions] : []
+        let oldest = recent.lazy.compactMap { $0?.lowerBound }.first ?? lastRevision
+        canaryRevisions = canaryRevisions.filter { revision in oldest.map { revision >= $0 } ?? false }
         for _ in 0..<min(elapsed, RateSeries.seconds) { perSecond.append(delta) }
         if perSecond.count > RateSeries.seconds { perSecond.removeFirst(perSecond.count - RateSeries.seconds) }
         secondStart = start.advanced(byMilliseconds: Int64(elapsed) * 1_000)

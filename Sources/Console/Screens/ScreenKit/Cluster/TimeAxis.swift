@@ -79,7 +79,8 @@ extension Canvas {
         _ cuts: [(column: Int, value: Int)], _ axis: TimeAxis, _ row: Int, peak: (Int) -> String
     ) {
         guard let highest = cuts.max(by: { $0.value < $1.value }) else { return }
-        for cut in cuts { glyph(ChartScale.cutMark, cut.column, row, .ink(.warn, .bold)) }
+        // Reversed, the mark fills its cell, so that the column is the highest one.
+        for cut in cuts { glyph(ChartScale.cutMark, cut.column, row, .ink(.warn, [.bold, .reverse])) }
         let label: String = peak(highest.value)
         let starts: [Int] = (1...3).flatMap { [highest.column + $0, highest.column + 1 - $0 - label.cellWidth] }
         let start: Int? = starts.first { start in

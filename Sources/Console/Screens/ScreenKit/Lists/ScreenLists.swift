@@ -1,5 +1,4 @@
 import QuarterdeckModel
-import QuarterdeckMonitoring
 import QuarterdeckValues
 import QuarterdeckWidgets
 
@@ -48,6 +47,21 @@ extension Screen {
     }
 
     package func list(_ panel: Panel) -> ListCursor? { Self.lists[panel].map { self[keyPath: $0.cursor] } }
+
+    /// Gives the focus to the list whose selection an action would take, if that is not drawn.
+    /// - Returns: false if the action may start.
+    package static func revealSelection(for verb: Verb, in model: inout Model) -> Bool {
+        let screen = seen(in: model)
+        guard let panel = screen.selectionPanel(of: verb), !screen.marksSelection(in: panel) else { return false }
+        model.panel = panel
+        return true
+    }
+
+    private func marksSelection(in panel: Panel) -> Bool {
+        guard let list = Self.lists[panel], !self[keyPath: list.cursor].isUnmarked else { return false }
+        return places(bodyRect).contains { $0.panel == panel && !$0.rect.isEmpty }
+            && (self.panel == panel || list.resting == .marked)
+    }
 
     package mutating func fitLists() {
         guard !Self.lists.isEmpty else { return }
@@ -204,19 +218,5 @@ extension Screen {
         } else {
             canvas.spans([Span(cursor.filter.text, .match)] + (hint.isEmpty ? [] : [Span("  ")] + hint), row.column + 1, row.row, width: row.columns - 1)
         }
-    }
-
-    /// The events of the cluster, newest on top.
-    package func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ panel: Panel, right: [Span] = []) {
-        let newer = console.events.top
-        let columns: [Column<ClusterEvent>] = [
-            rect.columns < 60
-                ? Column("", 8, rank: 1) { .text(Format.clock($0.at, zone: timeZone), .faint) }
-                : Column("", 13, rank: 1) { .text(Format.stamp($0.at, zone: timeZone), .faint) },
-            Column("", 10, rank: 0, isFlexible: true) { event in .fitted { EventText(event).spans(width: $0) } },
-        ]
-        drawList(
-            &canvas, rect, panel, title: [Span("Events", .title, .bold)], right: right + [newer > 0 ? Span("▼ \(newer) newer", .warn) : Span(liveText, .dim)],
-            Table(events.reversed(), columns, empty: [[Span(hasClusterData ? "Nothing has happened yet." : "", .faint)]]))
     }
 }

@@ -30,7 +30,7 @@ package struct Column<Row> {
     /// Gets the room that the others leave. At most one in a table.
     var isFlexible: Bool
     /// Blanks before it, in addition to the one between any two columns. `fit` sets it.
-    fileprivate var lead = 0
+    fileprivate(set) var lead = 0
     /// Called for visible rows only.
     package var cell: (Row) -> TableCell
 
@@ -106,13 +106,15 @@ extension Canvas {
     package mutating func list<Rows>(
         _ table: Table<Rows>, _ cursor: ListCursor, _ area: Rect, isFocused: Bool = true, resting: ListLook.Resting = .shaded, _ look: ListLook = .panel
     ) {
-        let columns = Column.fit(table.columns, room: area.columns - look.text - look.end), column = area.column + look.text
+        let column = area.column + look.text
         let first = cursor.first(of: area.rows), hasMark = !cursor.isPage && !cursor.isUnmarked && (isFocused || resting != .hidden)
+        let page = TablePage(table, from: first, rows: area.rows, room: area.columns - look.text - look.end)
+        if table.rows.count > area.rows + cursor.titleRows { auditShortList(in: area) }
         within(Rect(column: area.column, row: area.row - 1, columns: area.columns, rows: area.rows + 1)) { canvas in
-            canvas.titles(columns, column, area.row - 1)
-            for (line, row) in table.rows.dropFirst(first).prefix(max(0, area.rows)).enumerated() {
+            canvas.titles(page.columns, column, area.row - 1)
+            for (line, row) in page.lines.enumerated() {
                 let y = area.row + cursor.line(line, of: area.rows)
-                canvas.cells(row, columns, column, y, end: area.endColumn - look.end, remark: table.remark(row))
+                canvas.cells(row, page.columns, column, y, end: area.endColumn - look.end)
                 if let background = look.background { canvas.background(Rect(column: area.column, row: y, columns: area.columns, rows: 1), background) }
             }
         }
@@ -141,15 +143,15 @@ extension Canvas {
         }
     }
 
-    private mutating func cells<Row>(_ row: Row, _ columns: [Column<Row>], _ column: Int, _ y: Int, end: Int, remark: (column: Int, text: [Span])?) {
+    private mutating func cells<Row>(_ line: TableLine, _ columns: [Column<Row>], _ column: Int, _ y: Int, end: Int) {
         var x = column
         for (index, column) in columns.enumerated() {
             x += column.lead
-            if let remark, index >= remark.column {
-                spans(remark.text, x, y, width: max(0, end - x))
+            guard index < line.cells.count else {
+                spans(line.remark, x, y, width: max(0, end - x))
                 return
             }
-            switch column.cell(row) {
+            switch line.cells[index] {
             case .spans(let parts):
                 let used = column.side == .right ? min(parts.cellWidth, column.width) : column.width
                 spans(parts, x + column.width - used, y, width: used)

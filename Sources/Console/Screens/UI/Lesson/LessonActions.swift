@@ -25,9 +25,9 @@ extension Model {
         action(
             Verb.shop, "sample-shop", "Toggle sample shop",
             "Start or stop five sample programs that use the playground.", keys: ["Z"], in: .course, menu: 117,
-            changes: .cluster, obstacle: \.obstacleToShop,
+            changes: .cluster, obstacle: \.shopObstacle,
             states: .toggle(
-                \.world.isShopOpen, "it is",
+                \.wantsShop, "it is",
                 on: ("on", "shop, start shop, demo app, sample app, sample data, demo data, example app"),
                 off: ("off", "stop shop"), isTitleNeutral: true)),
     ]

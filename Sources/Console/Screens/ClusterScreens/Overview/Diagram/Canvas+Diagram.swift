@@ -13,11 +13,12 @@ extension Canvas {
             let border = Border(node)
             frame(box, border.lines, .ink(node.id == selected && border.slot == .faint ? .accent : border.slot))
         }
-        // Followers do not talk to each other, so their links are drawn only while they are faulty.
+        // Followers do not talk to each other, so their links are drawn only while they are faulty or carry votes.
         let links: [(path: DiagramLayout.Path, link: ClusterDiagram.Link)] = layout.paths.compactMap { path in
             let ends: [Node] = [diagram.nodes[path.from], diagram.nodes[path.to]]
             guard let link = diagram.links[[ends[0].id, ends[1].id]] else { return nil }
-            return link != .open || ends.contains { $0.state == .leader } ? (path, link) : nil
+            let isUsed = ends.contains { $0.state == .leader } || !diagram.messages(between: ends).isEmpty
+            return link != .open || isUsed ? (path, link) : nil
         }
         // A link that works stays unbroken where it crosses a cut one.
         for (path, link) in links where link == .cut { line(path, link) }
@@ -27,6 +28,8 @@ extension Canvas {
             joint(path.points[path.points.count - 1], diagram.nodes[path.to], layout.boxes[path.to])
         }
         for (path, link) in links { heartbeat(on: path, link, in: diagram) }
+        for (path, link) in links where link != .cut { dots(on: path, in: diagram) }
+        for (path, link) in links where link == .open { label(path, in: diagram) }
         for (path, link) in links { mark(path, link, start: diagram.nodes[path.from].id) }
         for (index, node) in diagram.nodes.enumerated() {
             texts(of: node, layout.boxes[index], isSelected: node.id == selected)
@@ -76,12 +79,15 @@ extension Canvas {
         let used: Int = text(role, inside.column, inside.row, .ink(isQuiet ? .text : slot, isQuiet ? [] : .bold))
         let terms: [String] = node.term.map { ["term \($0)", "t\($0)"] } ?? []
         let room: Int = inside.columns - used - 1
-        if let term = terms.first(where: { $0.cellWidth <= room }) {
-            textRight(term, endingAt: inside.endColumn, inside.row, .ink(.dim))
+        // The timer comes before the term, since it runs out exactly when the terms begin to differ.
+        if let votes = node.votes, votes.cellWidth <= room {
+            textRight(votes, endingAt: inside.endColumn, inside.row, .ink(.candidate, .bold))
         } else if let timer = node.timer, room >= 4 {
             let width: Int = min(room, 12)
             let style: Style = .ink(!node.isRunning ? .dim : timer.left < timer.length / 2 ? .warn : .follower)
             gauge(Int(timer.left), of: Int(timer.length), inside.endColumn - width, inside.row, width: width, style)
+        } else if let term = terms.first(where: { $0.cellWidth <= room }) {
+            textRight(term, endingAt: inside.endColumn, inside.row, .ink(.dim))
         }
 
         let endpoint: [Span] = [Span(Format.fittedMiddle(node.endpoint, box.columns - 6), .dim)]
@@ -169,6 +175,36 @@ extension Canvas {
         glyph("•", cell.column, cell.row, .ink(.leader, .bold))
     }
 
+    /// A dot for each message on its way, and an arrowhead for the newest vote or request that has arrived.
+    private mutating func dots(on path: DiagramLayout.Path, in diagram: ClusterDiagram) {
+        let start: Node = diagram.nodes[path.from]
+        let all: [ClusterDiagram.Message] = diagram.messages(between: [start, diagram.nodes[path.to]])
+        let named: ClusterDiagram.Message? = all.first { !$0.labels.isEmpty }
+        for message in all.reversed() where message.percent != nil || message == named {
+            let points: [Position] = message.from == start.id ? path.points : path.points.reversed()
+            let cells: [Position] = message.from == start.id ? path.cells : path.cells.reversed()
+            guard let last = cells.last, let end = points.last else { continue }
+            let style: Style = .ink(message.labels.isEmpty ? .leader : message.isRefusal ? .warn : .candidate, .bold)
+            if let percent = message.percent {
+                let cell: Position = cells[(cells.count * percent / 100).clamped(to: 0...cells.count - 1)]
+                glyph(message.labels.isEmpty ? "•" : "●", cell.column, cell.row, style)
+            } else if end.row == last.row {
+                glyph(end.column > last.column ? "▸" : "◂", last.column, last.row, style)
+            } else {
+                glyph(end.row > last.row ? "▾" : "▴", last.column, last.row, style)
+            }
+        }
+    }
+
+    private mutating func label(_ path: DiagramLayout.Path, in diagram: ClusterDiagram) {
+        let all = diagram.messages(between: [diagram.nodes[path.from], diagram.nodes[path.to]])
+        guard let message = all.first(where: { !$0.labels.isEmpty }),
+            let text = message.labels.first(where: { $0.cellWidth < path.label.columns })
+        else { return }
+        let slot: Slot = message.isRefusal ? .warn : .candidate
+        centred([Span(text, slot, message.percent == nil ? [] : .bold)], in: path.label, row: path.label.row)
+    }
+
     /// - Parameter start: the node at the first point of the path.
     private mutating func mark(_ path: DiagramLayout.Path, _ link: ClusterDiagram.Link, start: MemberID) {
         let place: Rect = path.mark
@@ -196,11 +232,15 @@ extension Canvas {
         var rest: ArraySlice<ClusterDiagram.Program> = programs[...]
         for (index, row) in rows.enumerated() where !rest.isEmpty {
             let rowsLeft: Int = rows.count - index
-            let (names, count) = Self.names(of: rest, width: row.place.columns - 2, rowsLeft: rowsLeft)
+            // The blanks beside the sign give way to a name.
+            let first: ClusterDiagram.Program = rest[rest.startIndex]
+            let blank = Span(first.name.cellWidth + (first.leads ? 3 : 2) > row.place.columns ? "" : " ")
+            let width: Int = row.place.columns - 1 - blank.text.count
+            let (names, count) = Self.names(of: rest, width: width, rowsLeft: rowsLeft)
             let isCut: Bool = rest.prefix(count).allSatisfy { $0.state == .cutOff } && count > 0
             let arrow: String = row.side == .left ? "▸" : row.side == .right ? "◂" : "▴"
             let sign: Span = isCut ? Span("✕", .bad, .bold) : Span(arrow, .series1)
-            let line: [Span] = row.side == .left ? names + [Span(" "), sign] : [sign, Span(" ")] + names
+            let line: [Span] = row.side == .left ? names + [blank, sign] : [sign, blank] + names
             switch row.side {
             case .left: spans(line, row.place.endColumn - line.cellWidth, row.place.row)
             case .right: spans(line, row.place.column, row.place.row)
@@ -244,5 +284,13 @@ extension Canvas {
             (names, count) = (longer, count + 1)
         }
         return (names + more(count), count)
+    }
+}
+
+extension ClusterDiagram {
+    fileprivate func messages(between ends: [Node]) -> [Message] {
+        messages.filter {
+            [$0.from, $0.to] == [ends[0].id, ends[1].id] || [$0.to, $0.from] == [ends[0].id, ends[1].id]
+        }
     }
 }

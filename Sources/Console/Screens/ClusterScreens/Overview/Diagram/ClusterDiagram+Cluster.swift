@@ -111,7 +111,7 @@ extension ClusterDiagram {
         return world.verdict[node.id]?.isReached == false ? warning("no answer here") : []
     }
 
-    private func remarks(in world: World) -> [Span] {
+    func remarks(in world: World) -> [Span] {
         guard world.cluster.kind == .playground else { return remarksOnLinks }
         return world.faults.compactMap { active in
             switch active.fault.effect {

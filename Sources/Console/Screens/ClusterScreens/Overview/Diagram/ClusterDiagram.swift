@@ -18,6 +18,8 @@ struct ClusterDiagram: Hashable {
         var lag: UInt64?
         /// Its election timer, in microseconds. nil: it does not report one.
         var timer: Timer?
+        /// The votes that a candidate has, and those that it needs.
+        var votes: String?
         /// Its last report shows that the leader's heartbeats arrive.
         var hearsLeader = false
         /// The most important first. A box shows as many as it has rows for.
@@ -71,6 +73,17 @@ struct ClusterDiagram: Hashable {
         case cut
     }
 
+    /// A message on a link, from the frames of its two nodes.
+    struct Message: Hashable {
+        var from: MemberID
+        var to: MemberID
+        /// The part of its way behind it. nil: it has arrived.
+        var percent: Int?
+        /// Its name, from the longest to the shortest. Empty: it is not a part of an election.
+        var labels: [String] = []
+        var isRefusal = false
+    }
+
     /// In the order of the cluster's members, so that each keeps its place.
     var nodes: [Node] = []
     /// A link is missing if one of its ends does not run, or if its state is not known.
@@ -79,6 +92,8 @@ struct ClusterDiagram: Hashable {
     var sides: [Side] = []
     /// The part of its path that a heartbeat has travelled, in thousandths.
     var heartbeatProgress = 0
+    /// Only in a close-up, which has these in place of the regular heartbeats. The newest comes first.
+    var messages: [Message] = []
     /// Whether the cluster can write, and its quorum. The most important fact comes first.
     var summary: [Span] = []
     /// The faults of links and programs in words. Empty: there is none.

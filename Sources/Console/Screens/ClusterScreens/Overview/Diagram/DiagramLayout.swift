@@ -21,6 +21,8 @@ struct DiagramLayout {
         var points: [Position]
         /// The cells for its label or sign: a part of one row that no other path crosses.
         var mark: Rect
+        /// The cells for the name of a message. They are beside the path where there is room.
+        var label: Rect
 
         var isVertical: Bool { points[0].column == points[points.count - 1].column }
 
@@ -52,6 +54,8 @@ struct DiagramLayout {
     private static let leastBoxColumns = 21
     /// It holds `no leader`, and a short name.
     private static let leastSideBoxColumns = 15
+    /// It holds `★ scheduler-1 ▸`.
+    private static let nameColumns = 15
     /// The rows between two rows of boxes, in which links cross.
     private static let channelRows = 2
 
@@ -66,11 +70,17 @@ struct DiagramLayout {
     static func rows(nodes: Int, _ height: BoxHeight) -> Int {
         switch nodes {
         case ...2: height.rawValue
-        case 3: 2 * height.rawValue
+        // One row for the programs of the lower nodes.
+        case 3: 2 * height.rawValue + (height == .low ? 0 : 1)
         case 4: 2 * height.rawValue + channelRows
         // One row for the programs of the lower nodes, and one for the link around them.
         default: 2 * height.rawValue + channelRows + 2
         }
+    }
+
+    /// The width of a panel in which programs have their whole names.
+    static func panelColumns(nodes: Int, _ height: BoxHeight) -> Int {
+        [0, 3].contains(nodes) && height != .low ? 70 : 80
     }
 
     /// - Parameters:
@@ -83,7 +93,7 @@ struct DiagramLayout {
         let least: Int = height.rawValue > BoxHeight.full.rawValue && nodes < 5 ? 23 : Self.leastBoxColumns
         let width: Int = (max(least, min(textColumns + 6, widest)) - 1) | 1
         let size = Size(columns: width, rows: height.rawValue)
-        let gap: Int = ((area.columns - 2 * width) / 8 * 2).clamped(to: 8...26)
+        let gap: Int = ((area.columns - 2 * width) / 8 * 2).clamped(to: 10...26)
         switch nodes {
         case ...1: placePair(count: 1, size, gap: 0, row: area.row)
         case 2: placePair(count: 2, size, gap: gap, row: area.row)
@@ -152,6 +162,7 @@ struct DiagramLayout {
             guard place > 0 else { continue }
             let mark = Rect(column: column - gap, row: row + 1, columns: gap, rows: 1)
             connect(boxes.count - 2, boxes.count - 1, [(column - gap - 1, row + 1), (column, row + 1)], mark: mark)
+            paths[paths.count - 1].label.row = row
         }
     }
 
@@ -174,8 +185,21 @@ struct DiagramLayout {
         let rightMark = Rect(column: top.endColumn, row: row, columns: end - top.endColumn, rows: 1)
         connect(0, 1, [(top.column, row), (start, row), (start, left.row)], mark: leftMark)
         connect(0, 2, [(top.endColumn - 1, row), (end, row), (end, right.row)], mark: rightMark)
+        for index in paths.indices.suffix(2) { paths[index].label.row += 1 }
+        if left.endRow < area.endRow { addProgramsBelow(gap: gap) }
         for side in [ProgramRow.Side.right, .left] {
             for line in (0..<size.rows - 2).reversed() { addPrograms(of: 0, side, line: line) }
+        }
+    }
+
+    /// For the lower boxes of the triangle. The room beside them is used only if it holds a usual name.
+    private mutating func addProgramsBelow(gap: Int) {
+        let margin: Int = min(gap / 2, boxes[1].column - area.column)
+        for node in 1...2 {
+            let box: Rect = boxes[node]
+            let place = Rect(column: box.column - margin, row: box.endRow, columns: box.columns + 2 * margin, rows: 1)
+            programRows[node].removeAll { $0.place.columns < Self.nameColumns }
+            programRows[node].append(ProgramRow(side: .below, place: place))
         }
     }
 
@@ -216,7 +240,8 @@ struct DiagramLayout {
     // MARK: Parts
 
     private mutating func connect(_ from: Int, _ to: Int, _ points: [(column: Int, row: Int)], mark: Rect) {
-        paths.append(Path(from: from, to: to, points: points.map { Position(column: $0, row: $1) }, mark: mark))
+        let points: [Position] = points.map { Position(column: $0, row: $1) }
+        paths.append(Path(from: from, to: to, points: points, mark: mark, label: mark))
     }
 
     /// Straight down through the channel, with its mark in one of the channel's rows.
@@ -237,7 +262,8 @@ struct DiagramLayout {
 
     private mutating func addPrograms(of node: Int, _ side: ProgramRow.Side, line: Int) {
         let box: Rect = boxes[node]
-        let (start, end) = side == .left ? (area.column, box.column) : (box.endColumn, area.endColumn)
+        // A long name may use the blank inside the panel's frame.
+        let (start, end) = side == .left ? (area.column - 1, box.column) : (box.endColumn, area.endColumn + 1)
         let place = Rect(column: start, row: box.row + line, columns: end - start, rows: 1)
         programRows[node].append(ProgramRow(side: side, place: place))
     }

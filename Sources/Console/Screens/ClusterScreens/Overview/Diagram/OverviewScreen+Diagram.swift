@@ -8,7 +8,8 @@ extension OverviewScreen {
     func diagramLayout(_ layout: OverviewLayout) -> DiagramLayout? {
         let members: [MemberState] = cluster.members
         guard !layout.diagram.isEmpty, !members.isEmpty else { return nil }
-        let sides: [[Int]] = verdict.sides(in: cluster).map { side in
+        // The frames of a partition have no links for the votes.
+        let sides: [[Int]] = (state.scene == nil ? verdict.sides(in: cluster) : []).map { side in
             members.indices.filter { side.contains(members[$0].id) }
         }
         let stopped: [Int] = members.indices.filter { !sides.joined().contains($0) }
@@ -23,7 +24,8 @@ extension OverviewScreen {
 
     func drawDiagram(_ canvas: inout Canvas, _ layout: OverviewLayout) {
         guard !layout.diagram.isEmpty else { return }
-        let diagram = ClusterDiagram(world)
+        var diagram = ClusterDiagram(world)
+        if let scene = state.scene { diagram.show(scene, in: world) }
         let places: DiagramLayout? = diagramLayout(layout)
         let frames: [Rect] = places?.sides ?? []
         if frames.isEmpty { drawPanel(&canvas, layout, summary: diagram.summary) }
@@ -32,7 +34,7 @@ extension OverviewScreen {
         }
         guard let places else { return }
         canvas.diagram(diagram, places, selected: console.members.selected)
-        if dataAge != nil { canvas.quiet(layout.diagram.content) }
+        if dataAge != nil, state.scene?.isReplay != true { canvas.quiet(layout.diagram.content) }
         let frame: Rect = frames.first ?? layout.diagram
         canvas.caption(Self.joined(diagram.remarks, width: frame.content.columns), below: frame)
     }

@@ -44,6 +44,8 @@ struct StreamLine: Sendable {
     struct Note: Sendable {
         var text: String
         var isBad: Bool
+        /// It reports an election or an interruption, and no lost event. The Overview shows those elsewhere.
+        var isPassing = false
         /// The line stands for the folded events of a burst.
         var burst: Burst?
     }

@@ -105,9 +105,14 @@ extension WatchSession {
 
     // MARK: Rows
 
-    /// The newest rows, even if the list is held.
+    /// The newest rows without passing notes, even if the list is held.
     func previewRows(_ count: Int) -> [StreamList.Row] {
-        list.lines.suffix(count).reversed().map { StreamList.Row(line: $0) }
+        var rows: [StreamList.Row] = []
+        for number in list.lines.reversed() {
+            if rows.count >= count { break }
+            if log[number]?.note?.isPassing != true { rows.append(StreamList.Row(line: number)) }
+        }
+        return rows
     }
 
     /// The samples of the busy rows in sight.

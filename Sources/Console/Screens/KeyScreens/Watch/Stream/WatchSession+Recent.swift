@@ -20,7 +20,7 @@ struct RecentLines: Sendable {
 extension WatchSession {
     /// Lists the newest lines. They get half of the rows, and all rows that the rare changes do not need.
     /// - Parameter rows: of the panel that shows the list.
-    mutating func listRecent(rows: Int, at now: Moment) {
+    mutating func listRecent(rows: Int, isPreview: Bool, at now: Moment) {
         let stamp = [log.nextNumber, rows, listingCount, families.mutedCount]
         recent.due = nil
         guard stamp != recent.stamp, !list.isHeld || !selection.folds else { return }
@@ -31,7 +31,8 @@ extension WatchSession {
         let isFlood = traffic.rates(at: now).events > 2 * RecentLines.readableRate
         recent.nextAt = now.advanced(byMilliseconds: isFlood ? intervals.flood : intervals.readable)
         recent.stamp = stamp
-        let others = list.lines.count - recent.numbers.count
+        let listed = isPreview ? previewRows(rows + recent.numbers.count).count : list.lines.count
+        let others = listed - recent.numbers.count
         let newest = selection.folds ? newestLines(max((rows + 1) / 2, rows - max(0, others))) : []
         unjudged += recent.numbers.symmetricDifference(newest).sorted()
         recent.numbers = newest

@@ -95,6 +95,8 @@ package struct WatchSession: Sendable {
     var writers: [Int: [String]] = [:]
     /// Counts the changes of the selection, so that views know when their texts are old.
     var listingCount = 0
+    /// While changes are read, the panel of details only grows, so that the list does not move with each of them.
+    var mostDetailRows = 0
     var busyStamp: [Int] = []
     var tickedSecond: Int64 = 0
 
@@ -105,6 +107,8 @@ package struct WatchSession: Sendable {
     }
 
     package var isInterrupted: Bool { state != .opening && state != .live }
+    /// A younger watch has seen too little for a rate.
+    func hasRate(at now: Moment) -> Bool { now.since(openedAt) >= .seconds(3) }
     var hasNoKeys: Bool { emptyAt.map { !hasGap && lastEventRevision <= $0 } ?? false }
     package var hasEvents: Bool { !list.lines.isEmpty || !busy.panel.rows.isEmpty }
 
@@ -150,8 +154,9 @@ package struct WatchSession: Sendable {
         return change
     }
 
-    mutating func note(_ text: String, at now: Moment, isBad: Bool = false) {
-        add(StreamLine(number: log.nextNumber, at: now, note: StreamLine.Note(text: text, isBad: isBad)))
+    mutating func note(_ text: String, at now: Moment, isBad: Bool = false, isPassing: Bool = false) {
+        let note = StreamLine.Note(text: text, isBad: isBad, isPassing: isPassing)
+        add(StreamLine(number: log.nextNumber, at: now, note: note))
     }
 
     private mutating func add(_ line: StreamLine) {

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
@@ -14,8 +15,13 @@ struct WatchLayout: Hashable {
     /// The title, the titles of the columns and the blank row of a list.
     private static let frameRows = 3
 
-    /// - Parameter title: of the list of changes.
-    init(body: Rect, watches: Int, families: Int, pins pinCount: Int, title: String, focus: Panel, isEnlarged: Bool) {
+    /// - Parameters:
+    ///   - detailRows: those of the longest change so far.
+    ///   - title: of the list of changes.
+    init(
+        body: Rect, watches: Int, families: Int, pins pinCount: Int, detailRows: Int = 0, title: String, focus: Panel,
+        isEnlarged: Bool
+    ) {
         if watches == 0 || isEnlarged {
             place(watches == 0 ? .watchList : focus, in: body)
             return
@@ -23,7 +29,9 @@ struct WatchLayout: Hashable {
         var rest = body
         if watches > 1 { list = rest.takeTop(min(watches + Self.frameRows, max(5, body.rows / 4))) }
         if SizeClass(body) != .small {
-            change = rest.takeBottom(rest.rows * 3 / 10)
+            let wanted = max(3, detailRows, 4 * pinCount) + 2
+            let upper = rest.takeTop(rest.rows - rest.rows * 3 / 10, wanted: rest.rows, below: wanted)
+            change = exchange(&rest, with: upper)
             if pinCount > 0 { pins = change.takeRight(body.columns * 45 / 100) }
         } else if pinCount > 0 {
             pins = rest.takeBottom(min(pinCount + 2, rest.rows / 3))
@@ -55,7 +63,8 @@ extension WatchScreen {
         let title = session.map { streamTitle(of: $0).map(\.text).joined() }
         return WatchLayout(
             body: body, watches: state.sessions.count, families: session?.busy.busyCount ?? 0,
-            pins: session?.pins.count ?? 0, title: title ?? "", focus: panel, isEnlarged: enlargedPanel != nil)
+            pins: session?.pins.count ?? 0, detailRows: session?.mostDetailRows ?? 0, title: title ?? "",
+            focus: panel, isEnlarged: enlargedPanel != nil)
     }
 
     package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {

@@ -82,7 +82,7 @@ extension WatchScreen {
         let cause = session.hasSkipped ? "some were skipped after an outage" : "some were compacted and are lost"
         let gap = session.hasNewHistory ? "the store was replaced" : cause
         let missed = session.hasGap ? Span(gap, .warn) : Span("none missed", .ok)
-        let speed = Span("\(Format.rate(rate)) events/s · ", .dim)
+        let speed = Span(rate >= 1 || session.hasRate(at: now) ? "\(Format.rate(rate)) events/s · " : "", .dim)
         let texts = latest(in: session) + ["\(total) on \(name).", "\(total)."]
         return Sentence(
             line: Sentence.Line(tone: session.hasGap ? .neutral : .good, texts: texts),

@@ -1,19 +1,31 @@
+import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The sentences about the picture: the state of an election, and the news of the logs.
-extension ElectionsScreen {
+/// The sentences about a picture of the nodes: the state of an election, and the news of the logs.
+package struct PictureText {
     /// The nodes' time for which an event stays in the sentence.
-    static let newsTime = TimeSpan.seconds(10)
+    private static let newsTime = TimeSpan.seconds(10)
 
-    func isNews(_ at: Moment) -> Bool {
+    private let elections: ElectionHistory
+    private let picture: ClusterPicture
+    private let ballots: [Ballot]
+
+    package init(_ picture: ClusterPicture, _ ballots: [Ballot], in elections: ElectionHistory) {
+        self.elections = elections
+        self.picture = picture
+        self.ballots = ballots
+    }
+
+    private func name(of node: MemberID) -> String { elections.name(of: node) }
+
+    package func isNews(_ at: Moment) -> Bool {
         at <= picture.at && elections.time.nodeTime(from: at, to: picture.at) < Self.newsTime
     }
 
     /// The first line while no node leads a majority. nil: a node does, or too few take part to elect one.
-    func headline(of election: Election) -> Sentence.Line? {
+    package func headline(of election: Election) -> Sentence.Line? {
         let voters = picture.nodes.filter { $0.takesPart && $0.isVoter && $0.frame != nil }
         guard picture.leader == nil, voters.count >= picture.quorum else { return nil }
         let passed = elections.time.nodeTime(from: election.lostAt, to: picture.at)
@@ -24,7 +36,7 @@ extension ElectionsScreen {
 
     private func progress(among voters: [ClusterPicture.Node]) -> [String] {
         let quorum = picture.quorum
-        if let ballot = state.ballots.last, ballot.outcome == .split,
+        if let ballot = ballots.last, ballot.outcome == .split,
             !voters.contains(where: { $0.state == .preCandidate })
         {
             let names = Format.list(picture.nodes.filter { ballot.candidates.contains($0.id) }.map(\.name))
@@ -53,7 +65,8 @@ extension ElectionsScreen {
     }
 
     /// Entries in danger, or else the latest lost entries, refused candidate or split vote. From long to short.
-    var logNews: [String]? {
+    /// - Parameter since: earlier events are not news.
+    package func logNews(since: Moment = .distantPast) -> [String]? {
         for node in picture.nodes where node.state == .cutOff {
             guard let indexes = picture.stranded(on: node) else { continue }
             let (entries, isOne) = (Self.entries(indexes), indexes.count == 1)
@@ -69,10 +82,9 @@ extension ElectionsScreen {
         if let refusal = elections.frames.shortLogs.last(where: { $0.at <= picture.at }) {
             news.append((refusal.at, texts(of: refusal)))
         }
-        if let split = state.ballots.last(where: { $0.outcome == .split }), picture.leader == nil {
+        if let split = ballots.last(where: { $0.outcome == .split }), picture.leader == nil {
             news.append((split.at, ["Each node votes once in a term. New random timers decide who tries again."]))
         }
-        let since = moment == nil ? .distantPast : shown?.lostAt ?? .distantPast
         return news.filter { isNews($0.at) && $0.at >= since }.max { $0.at < $1.at }?.texts
     }
 
@@ -104,5 +116,18 @@ extension ElectionsScreen {
         }
         let (has, lacks) = (Format.count(end.index), Format.count(own.index))
         return ["\(refused), whose log is too short: it ends at \(has), not \(lacks)."] + short
+    }
+
+    /// `put /orders/8812`
+    package static func call(of entry: FrameEntry) -> String {
+        let key = Format.fitted(ClientText.safe(entry.key), 40)
+        return ClientText.safe(entry.operation) + (key.isEmpty ? "" : " " + key)
+    }
+
+    /// `entry 412`, `entries 412 and 413`, `entries 412 to 420`.
+    package static func entries(_ indexes: ClosedRange<UInt64>) -> String {
+        let (first, last) = (indexes.lowerBound, indexes.upperBound)
+        guard first < last else { return "entry \(Format.count(first))" }
+        return "entries \(Format.count(first)) \(last == first + 1 ? "and" : "to") \(Format.count(last))"
     }
 }

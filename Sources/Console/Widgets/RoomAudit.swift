@@ -1,0 +1,80 @@
+/// Checks that room follows content. It reads the finished cells, so it shares no rule with the layouts.
+package struct RoomAudit {
+    package private(set) var faults: [String] = []
+    /// The contents of the panels that have not been checked yet.
+    var panels: [Rect] = []
+    /// The places of the lists that have more rows than they show.
+    var shortLists: [Rect] = []
+
+    /// So many blanks separate two columns.
+    private static let gapColumns = 3
+    /// Less free room would show too little to count.
+    private static let least = Size(columns: 4, rows: 3)
+    /// An ellipsis after one of these stands for a wait, a range or a list, and not for a cut.
+    private static let phrases = ["ing", "metrics", "nodes", "defragment", " "]
+
+    /// Call it before anything is drawn over the panels.
+    mutating func check(_ grid: CellGrid) {
+        for panel in panels {
+            checkColumns(of: panel, grid)
+            if shortLists.contains(where: { !$0.intersection(panel).isEmpty }) { checkRows(around: panel, grid) }
+        }
+        panels = []
+        shortLists = []
+    }
+
+    /// - Parameter row: the place from which it was left out.
+    mutating func omitted(_ text: String, from row: Rect, _ grid: CellGrid) {
+        guard Self.blankRuns(in: row, grid).contains(where: { $0 >= text.cellWidth + 2 * Self.gapColumns }) else {
+            return
+        }
+        faults.append("\"\(text)\" is left out beside free room: \(grid.text(row: row.row))")
+    }
+
+    private mutating func checkColumns(of panel: Rect, _ grid: CellGrid) {
+        let cut = Self.lines(of: panel, grid).first { line in
+            line.split(separator: "…", omittingEmptySubsequences: false).dropLast().contains { before in
+                !Self.phrases.contains(where: before.hasSuffix)
+            }
+        }
+        guard let cut else { return }
+        let free = Self.blankRuns(in: panel, grid).reduce(0) { $0 + max(0, $1 - Self.gapColumns) }
+        if free >= Self.least.columns { faults.append("text is cut beside \(free) free columns: \(cut)") }
+    }
+
+    /// The panels above one, or below it, can give it the rows that all of them leave blank.
+    private mutating func checkRows(around panel: Rect, _ grid: CellGrid) {
+        let stacked = panels.filter { $0.column < panel.endColumn && panel.column < $0.endColumn }
+        // Two contents have a last row and a title between them.
+        for side in [stacked.filter { $0.endRow + 2 == panel.row }, stacked.filter { panel.endRow + 2 == $0.row }] {
+            let blank = side.map { Self.lines(of: $0, grid).reversed().prefix { $0.allSatisfy { $0 == " " } }.count }
+            guard let rows = blank.min(), rows >= Self.least.rows else { continue }
+            let title = grid.text(row: panel.row - 1, from: panel.column, to: min(panel.endColumn, panel.column + 30))
+            faults.append("\"\(title)\" lacks rows beside \(rows) blank ones")
+        }
+    }
+
+    private static func lines(of rect: Rect, _ grid: CellGrid) -> [String] {
+        (rect.row..<rect.endRow).map { grid.text(row: $0, from: rect.column, to: rect.endColumn) }
+    }
+
+    /// The widths of the runs of columns that are blank in every row.
+    private static func blankRuns(in rect: Rect, _ grid: CellGrid) -> [Int] {
+        (rect.column..<rect.endColumn).split { column in
+            (rect.row..<rect.endRow).contains { grid[column, $0].scalar != 0x20 }
+        }.map(\.count)
+    }
+}
+
+extension Canvas {
+    /// Checks the panels that were drawn since the last call.
+    package func auditRoom() { audit?.room.check(grid) }
+
+    package func auditShortList(in area: Rect) { audit?.room.shortLists.append(area) }
+
+    /// Call it when the row is complete.
+    package func auditOmitted(_ text: @autoclosure () -> [String], from row: Rect) {
+        guard let audit else { return }
+        for each in text() { audit.room.omitted(each, from: row, grid) }
+    }
+}
