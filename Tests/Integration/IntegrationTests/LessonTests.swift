@@ -131,7 +131,7 @@ extension Integration.LessonTests {
         try turn(terminal, to: "2/3")
         // A frame that is read in part has the new page with the old footer, and a page at work drops the key.
         try terminal.wait("the end of the step", seconds: 60) {
-            $0.text.contains(", after n") && $0.text.contains("^n next")
+            $0.text.contains("leads term 2") && $0.text.contains("^n next")
         }
         try turn(terminal, to: "3/3", waitingFor: "^n close")
         try terminal.wait(for: "The scenario passed")

@@ -302,11 +302,14 @@ extension Integration.ShopTests {
         try terminal.wait(for: "the sample shop runs", seconds: 60)
         terminal.send("SK")
         try terminal.wait(for: "runs out first", seconds: 60)
-        #expect(terminal.screen.text.contains("rests during slow motion"))
+        #expect(terminal.screen.text.contains("the shop rests until normal speed returns"))
         terminal.send("H")
         try terminal.wait("the programs again", seconds: 60) { $0.text.contains("★") }
         terminal.send("\u{e}y")
-        try terminal.wait("the first lesson", seconds: 60) { $0.text.contains(#/━ 1/\d+/#) }
+        // The page chooses its view before it offers the next one.
+        try terminal.wait("the first lesson", seconds: 60) {
+            $0.text.contains(#/━ 1/\d+/#) && $0.text.contains("^n next")
+        }
         terminal.send("#")
         try terminal.wait(for: "No program talks to the cluster now", seconds: 60)
         terminal.signal(SIGTERM)

@@ -303,7 +303,9 @@ private final class Tour {
             }
             // What acts at once elsewhere is asked about in a small window, and nowhere else.
             let texts = try go(to: stop, visitors.filter(\.asksFirst))
-            if !texts.contains(where: { $0.contains("Asked since this window") }) { _ = try go(to: stop, bold) }
+            // There it may also wait for a selection that a large window has in sight.
+            let acts = texts.contains { $0.contains("Asked since this window") || $0.contains("was not in sight") }
+            if !acts { _ = try go(to: stop, bold) }
         }
         for visitor in visitors { try visitor.quit() }
     }

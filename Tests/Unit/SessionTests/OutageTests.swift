@@ -74,6 +74,18 @@ import Testing
         return history
     }
 
+    @Test(arguments: [false, true]) func aLeaderThatHasNotReportedYetIsNotLost(hasLed: Bool) {
+        var history = Self.history()
+        history.clock = Self.at(100)
+        history.lanes = [1, 2, 3].map { NodeLane(member: $0, name: "n\($0)") }
+        if hasLed { history.lanes[0].reportRole(.leader, at: Self.at(0)) }
+        for (place, state) in [MemberCondition.starting, .follower, .candidate].enumerated() {
+            history.lanes[place].reportRole(state, at: Self.at(50))
+        }
+        history.refreshPending()
+        #expect((history.pending != nil) == hasLed)
+    }
+
     /// The members report that the leader was lost, and that the next node has committed.
     private static func elect(_ history: inout ElectionHistory, lostAt: Int64, committedAt: Int64) -> Int64? {
         let old = history.evidence.leaders[history.evidence.leaders.count - 1]

@@ -123,6 +123,22 @@ import Testing
         #expect(!session.screen.contains("quarterdeck/") && session.screen.contains("Only test keys."))
     }
 
+    @Test func theNewestSecondWaitsForTheCanarysReport() {
+        var rates = RateSeries()
+        let start = Session().model.now
+        rates.observe(revision: 0)
+        rates.advance(to: start)
+        // The canary's reports are 13 writes behind the cluster's revision.
+        for second in 1...5 as ClosedRange<Int64> {
+            rates.observe(revision: Revision(50 * second))
+            for revision in 1...50 * second - 13 where revision > 50 * second - 63 {
+                rates.leaveOut(canaryRevision: Revision(revision))
+            }
+            rates.advance(to: start.advanced(byMilliseconds: second * 1_000))
+            #expect(rates.perSecond.last == 0, "\(rates.perSecond)")
+        }
+    }
+
     @Test func theHeadlineNamesAllNodesThatAreDown() {
         var session = Session()
         var state = Sample.cluster(now: session.model.now, nodes: 5)

@@ -255,6 +255,8 @@ package struct ElectionHistory: Hashable, Sendable {
     /// Begins an election if no member leads a majority, and one is a candidate or the leader has gone.
     mutating func refreshPending() {
         guard !lanes.isEmpty, let before = evidence.leaders.last else { return }
+        // At the start, a follower may name the leader before that has reported.
+        if let place = lane(of: before.id), lanes[place].isUnheard { return pending = nil }
         let states = lanes.map { $0.state(at: clock) }
         let content = states.count { $0 == .leader || $0 == .follower || $0 == .learner }
         let isCalm = states.contains(.leader) && content > lanes.count / 2

@@ -27,6 +27,9 @@ package struct NodeLane: Hashable, Sendable {
     /// A node that has not reported for this long gets its role from the cluster's status.
     static let silenceLimit = TimeSpan.seconds(3)
 
+    /// Nothing is known about the node yet: no role, and no absence.
+    var isUnheard: Bool { absences.isEmpty && roles.allSatisfy { $0.state == .starting } }
+
     /// Takes the member's part of a state of the cluster.
     /// - Returns: whether the node is silent about its role, which it knows better.
     mutating func take(_ presence: Presence, _ state: MemberCondition, at now: Moment) -> Bool {

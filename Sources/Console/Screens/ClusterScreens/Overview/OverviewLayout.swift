@@ -93,10 +93,12 @@ struct OverviewLayout: Hashable {
         place(tabs?.shown ?? .keyStream, in: rest)
     }
 
-    /// The steps come first, since they pass.
+    /// The steps come first, since they pass. A long election leaves rows to the events that happen during it.
     private mutating func placeSide(in side: Rect, _ content: Content) {
         var rest = side
-        if content.steps > 0 { election = rest.takeTop(rest.rows, wanted: content.steps + 2) }
+        let wanted = content.steps + 2
+        let isLong = wanted > side.rows && side.rows >= 18
+        if content.steps > 0 { election = rest.takeTop(side.rows - (isLong ? 5 : 0), wanted: wanted) }
         if content.limits > 0 { limits = rest.takeTop(rest.rows - 4, wanted: content.limits + 2) }
         events = rest
     }

@@ -53,17 +53,21 @@ package struct RateSeries: Hashable, Sendable {
         guard elapsed >= 1 else { return }
         var delta: Int?
         var revisions: ClosedRange<Revision>?
-        if let from = atSecondStart, let to = lastRevision {
+        var end = lastRevision
+        if let from = atSecondStart, var to = lastRevision {
+            // The revisions after the canary's newest report may be its own, so they wait for the next second.
+            if let reported = canaryRevisions.max(), reported > from { to = min(to, reported) }
+            end = to
             let own = canaryRevisions.count { $0 > from && $0 <= to }
             delta = (Int(max(0, to.since(from))) - own) / elapsed
             if from < to { revisions = from + 1...to }
         }
         recent = elapsed == 1 ? recent.suffix(Self.recentSeconds - 1) + [revisions] : []
-        let oldest = recent.lazy.compactMap { $0?.lowerBound }.first ?? lastRevision
+        let oldest = recent.lazy.compactMap { $0?.lowerBound }.first ?? end
         canaryRevisions = canaryRevisions.filter { revision in oldest.map { revision >= $0 } ?? false }
         for _ in 0..<min(elapsed, RateSeries.seconds) { perSecond.append(delta) }
         if perSecond.count > RateSeries.seconds { perSecond.removeFirst(perSecond.count - RateSeries.seconds) }
         secondStart = start.advanced(byMilliseconds: Int64(elapsed) * 1_000)
-        atSecondStart = lastRevision
+        atSecondStart = end
     }
 }
