@@ -159,7 +159,7 @@ extension Integration.LessonTests {
         try quit(terminal)
     }
 
-    @Test(arguments: [("split-vote", "4", "split vote"), ("lost-write", "1", "starts without")])
+    @Test(arguments: [("split-vote", "4", "split vote"), ("lost-write", "9", "starts without")])
     func aSimulationIsRecordedAndReplayed(moment: String, view: String, text: String) async throws {
         let scratch = try Scratch(), path = scratch.file("run.jsonl")
         let seed = moment == "split-vote" ? try splitVoteSeed() : "1"

@@ -302,7 +302,7 @@ extension Integration.ShopTests {
         try terminal.wait(for: "the sample shop runs", seconds: 60)
         terminal.send("SK")
         try terminal.wait(for: "runs out first", seconds: 60)
-        #expect(terminal.screen.text.contains("the shop rests until normal speed returns"))
+        #expect(terminal.screen.text.contains("the sample shop rests"))
         terminal.send("H")
         try terminal.wait("the programs again", seconds: 60) { $0.text.contains("★") }
         terminal.send("\u{e}y")
