@@ -82,7 +82,7 @@ extension Integration.ProcessPlaygroundTests {
         let killed = try #require(before[first])
         terminal.send("K")
         try console.until("the end of the process") { SystemProcesses.state(killed) == nil }
-        try terminal.wait("the death of \(first)") { $0.text.contains("\(first) killed by you; it led") }
+        try terminal.wait("the death of \(first)") { $0.text.contains("You killed \(first), the leader") }
         let second = try console.leader(otherThan: first)
 
         // R: another process on the same data.
