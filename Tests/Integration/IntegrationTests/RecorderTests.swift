@@ -55,7 +55,9 @@ extension Integration.RecorderTests {
 
             // The console finds the directory by itself.
             let terminal = try PseudoTerminal([quarterdeck, "attach", cluster.endpoints.joined(separator: ","), "--mode", "read-write"], environment: recorder.environment)
-            try terminal.wait("the election from before the console's start", seconds: 30) { $0.text.contains("↑ no leader") && $0.text.contains("3/3") }
+            try terminal.wait("the election from before the console's start", seconds: 30) {
+                $0.text.contains(#/↑ no (writes|leader)/#) && $0.text.contains("3/3")
+            }
             // The view opens on the present while there is trouble. Its last row is the oldest incident.
             terminal.send("!")
             // The wording depends on whether the peers' metrics had reported the loss.
