@@ -137,7 +137,9 @@ extension Integration {
         @Test func onTheScreenItIsToldAndMends() throws {
             let scratch = try Scratch()
             let path = try file("title: A pause\nsteps:\n  - fault: pause any follower\n  - wait: {for: writes succeed, within: 10s}\n", in: scratch)
-            let terminal = try PseudoTerminal([quarterdeck, "scenario", path, "--screen", "--base-port", "\(TestPorts.base(3))"], environment: ["TMPDIR": scratch.path, "HOME": scratch.path], columns: 200, rows: 50)
+            let terminal = try PseudoTerminal(
+                [quarterdeck, "scenario", path, "--screen", "--base-port", "\(TestPorts.base(3))"],
+                environment: ["TMPDIR": scratch.path, "HOME": scratch.path], columns: 200, rows: 50)
             try terminal.wait("its start", seconds: 30) { $0.text.contains("scenario own starts: A pause") }
             try terminal.wait("its end, all nodes up", seconds: 30) { $0.text.contains("scenario own passed in") && $0.text.contains("3/3") }
             terminal.signal(SIGTERM)

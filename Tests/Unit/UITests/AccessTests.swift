@@ -79,7 +79,9 @@ import Testing
     }
 
     @Test(arguments: Scene.allCases, GoldenTests.sizes)
-    func screenIsAsRecorded(scene: Scene, size: Size) { expectGolden(Self.play(scene, size), "access-\(scene.rawValue)-\(size.columns)x\(size.rows)") }
+    func screenIsAsRecorded(scene: Scene, size: Size) {
+        expectGolden(Self.play(scene, size), "access-\(scene.rawValue)-\(size.columns)x\(size.rows)")
+    }
 
     @Test func coloursAreAsRecorded() { expectGolden(Self.play(.test, Size(columns: 80, rows: 24)).grid.styleMap, "access-test-80x24-styles") }
 

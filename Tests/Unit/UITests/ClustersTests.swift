@@ -57,7 +57,9 @@ import Testing
         for _ in 0..<10 where session.model.screens[ClustersScreen.self].selected != name { session.press(KeyPress("j")) }
     }
 
-    @Test(arguments: GoldenTests.sizes) func thePageIsAsRecorded(size: Size) { expectGolden(Self.session(size), "clusters-\(size.columns)x\(size.rows)") }
+    @Test(arguments: GoldenTests.sizes) func thePageIsAsRecorded(size: Size) {
+        expectGolden(Self.session(size), "clusters-\(size.columns)x\(size.rows)")
+    }
 
     @Test func asciiPageIsAsRecorded() {
         let screen = Self.session(Size(columns: 80, rows: 24), glyphs: .ascii).screen

@@ -192,7 +192,9 @@ import Testing
         return session
     }
 
-    @Test(arguments: GoldenTests.sizes) func sizesAreAsRecorded(size: Size) { expectGolden(Self.counted(size), "kubernetes-\(size.columns)x\(size.rows)") }
+    @Test(arguments: GoldenTests.sizes) func sizesAreAsRecorded(size: Size) {
+        expectGolden(Self.counted(size), "kubernetes-\(size.columns)x\(size.rows)")
+    }
 
     @Test func countingStartsStopsAndFails() {
         var session = Session(Size(columns: 120, rows: 36), kind: .attached)

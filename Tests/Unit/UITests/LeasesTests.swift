@@ -66,7 +66,9 @@ import Testing
     }
 
     @Test(arguments: Scene.allCases, GoldenTests.sizes)
-    func screenIsAsRecorded(scene: Scene, size: Size) { expectGolden(Self.play(scene, size), "leases-\(scene.rawValue)-\(size.columns)x\(size.rows)") }
+    func screenIsAsRecorded(scene: Scene, size: Size) {
+        expectGolden(Self.play(scene, size), "leases-\(scene.rawValue)-\(size.columns)x\(size.rows)")
+    }
 
     @Test func aFilterAndAnOrderReadAllLeases() {
         var session = Session()
