@@ -36,7 +36,7 @@ import Testing
             // A name has one row among the shared flags. Its other meanings stay with their commands.
             if !shared.contains(where: { $0.name == option.name }) { shared.append(option) }
         }
-        var blocks = commands.flatMap { section(of: $0, shared: shared) }
+        var blocks = commands.indices.flatMap { section(of: commands[$0], after: commands[..<$0], shared: shared) }
         blocks += ["## Shared flags", table(of: shared), "## serve"]
         for group in ServeSynopsis.groups {
             let rows = group.flags.map { [code("--\($0.name)"), code($0.standard), escaped($0.text)] }
@@ -74,13 +74,29 @@ import Testing
 
     // MARK: - Flags
 
-    private func section(of command: Described.Command, shared: [Described.Argument]) -> [String] {
-        var blocks = ["## \(command.name.dropFirst("quarterdeck ".count))", escaped(command.abstract ?? "")]
-        let own = command.positionals + command.options.filter { !shared.contains($0) }
-        if !own.isEmpty { blocks.append(table(of: own)) }
-        let others = command.options.filter { shared.contains($0) }.map { code($0.name) }
-        if !others.isEmpty { blocks.append("[Shared flags](#shared-flags): \(others.joined(separator: ", ")).") }
-        return blocks
+    /// Refers to the shared flags, and to each earlier command that has described several of its flags.
+    private func section(
+        of command: Described.Command, after earlier: ArraySlice<Described.Command>, shared: [Described.Argument]
+    ) -> [String] {
+        var own = command.options
+        func references(to page: String, _ described: [Described.Argument]) -> [String] {
+            let names = own.filter { described.contains($0) }.map { code($0.name) }
+            own.removeAll { described.contains($0) }
+            return names.isEmpty ? [] : ["\(page): \(names.joined(separator: ", "))."]
+        }
+        let sharedLine = references(to: "[Shared flags](#shared-flags)", shared)
+        let earlierLines = earlier.flatMap { other -> [String] in
+            guard own.count(where: { other.options.contains($0) }) > 1 else { return [] }
+            let name = heading(of: other)
+            return references(to: "As in [\(name)](#\(name.replacing(" ", with: "-")))", other.options)
+        }
+        let rows = command.positionals + own
+        let blocks = ["## \(heading(of: command))", escaped(command.abstract ?? "")]
+        return blocks + (rows.isEmpty ? [] : [table(of: rows)]) + earlierLines + sharedLine
+    }
+
+    private func heading(of command: Described.Command) -> String {
+        String(command.name.dropFirst("quarterdeck ".count))
     }
 
     private func table(of arguments: [Described.Argument]) -> String {
