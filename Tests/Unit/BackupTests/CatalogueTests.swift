@@ -83,6 +83,18 @@ import Testing
         #expect(try both.plan(for: .newest, timeline: "0000000000000def", in: "here").full.timeline == stranger)
     }
 
+    /// A writer takes a later start if another cluster with its ID has the timeline of that second.
+    @Test func aTimelineWhoseStartIsAfterItsFilesIsRestored() throws {
+        let moved = Timeline(cluster: 0xabc, start: Self.start.advanced(byMilliseconds: 1_000))
+        let names = [Self.full(10, 0), Self.full(30, 0, moved)]
+        let catalogue = Self.catalogue(names)
+        for point in [RestorePoint.newest, .time(Self.start)] {
+            #expect(try catalogue.plan(for: point, timeline: moved.description, in: "here").full == names[1])
+            let failure = #expect(throws: CommandFailure.self) { try catalogue.plan(for: point, in: "here") }
+            #expect(failure?.description.contains("choose one with --timeline") == true)
+        }
+    }
+
     /// Whatever the backups are: what the rules promise can still be restored afterwards, and interrupting the deletion anywhere leaves no delta without a base.
     @Test(arguments: 0..<60 as Range<UInt64>)
     func whatIsPromisedStays(seed: UInt64) throws {

@@ -20,6 +20,9 @@ package struct Catalogue: Sendable {
         /// Full backups without a note: one is being written, or its writer was ended.
         package fileprivate(set) var unfinished: [BackupName] = []
 
+        /// Files can be older than the timeline's start, which moves on if another cluster has that timeline.
+        var begin: Moment { (fulls + deltas).map(\.at).reduce(timeline.start, min) }
+
         /// The last moment that there is something of.
         package var end: Moment { (fulls + deltas).map(\.at).max() ?? timeline.start }
 
@@ -110,7 +113,7 @@ package struct Catalogue: Sendable {
         case .revision(let revision): candidates = usable.filter { $0.reaches(revision) }
         }
         guard candidates.count < 2 else {
-            let list = candidates.map { "\($0.timeline) (\(TimeStamp.shown($0.timeline.start)) to \(TimeStamp.shown($0.end)))" }.joined(separator: ", ")
+            let list = candidates.map { "\($0.timeline) (\(TimeStamp.shown($0.begin)) to \(TimeStamp.shown($0.end)))" }.joined(separator: ", ")
             throw CommandFailure(description: "\(title) has this of several clusters or histories: choose one with --timeline: \(list)")
         }
         guard let line = candidates.first else { throw Catalogue.absent(point, usable, title) }
@@ -119,7 +122,7 @@ package struct Catalogue: Sendable {
 
     /// The history that was written at a moment. One that ended before counts if none began since.
     private static func concurrent(_ lines: [Line], at moment: Moment) -> [Line] {
-        let begun = lines.filter { $0.timeline.start <= moment }
+        let begun = lines.filter { $0.begin <= moment }
         let open = begun.filter { $0.end >= moment }
         return open.isEmpty ? begun.max { $0.end < $1.end }.map { [$0] } ?? [] : open
     }
