@@ -20,8 +20,8 @@ struct DatabaseScan {
     private(set) var keyLeaves: [UInt64: KeyLeaf] = [:]
     /// The pages that look like the root of a commit.
     private(set) var roots: [UInt64] = []
-    /// The leases that any record names.
-    private(set) var leases: Set<LeaseID> = []
+    /// The leases that any record names, each with the lowest revision of those records.
+    private(set) var leases: [LeaseID: Revision] = [:]
     /// The records of all leaves, one leaf after the other.
     private var members: [Record.ID] = []
 
@@ -106,7 +106,7 @@ struct DatabaseScan {
                 continue
             }
             records.append(record)
-            if lease != .none { leases.insert(lease) }
+            if lease != .none { leases[lease] = min(leases[lease] ?? .limit, record.position.revision) }
         }
         guard records.count > start || isWhole else { return }
         keyLeaves[page] = KeyLeaf(members: start..<records.count, isWhole: isWhole, damaged: damaged)

@@ -1,5 +1,6 @@
 import Algorithms
 import Base
+import QuarterdeckAuth
 import Store
 
 /// Relates the end of the log to the records. Neither names the other: an entry does not have a revision, and a record
@@ -16,6 +17,15 @@ struct LogSurvey {
         var followingPuts: Int
     }
 
+    /// A grant or a revocation. The log does not show whether it has succeeded.
+    private struct LeaseEvent {
+        var index: LogIndex
+        var lease: LeaseID
+        var isGrant: Bool
+        /// The lease survives a revocation by a user who may not write all of its keys.
+        var mayBeDenied = false
+    }
+
     /// The survey covers the entries behind this one. None of them is missing.
     let start: LogIndex
     let end: LogIndex
@@ -27,7 +37,9 @@ struct LogSurvey {
     private(set) var repeats: [(first: Record.ID, second: Record.ID)] = []
     private(set) var compactions: [(index: LogIndex, revision: Revision)] = []
     private var ruleChanges: [LogIndex] = []
-    private var leaseEvents: [(index: LogIndex, lease: LeaseID, isGrant: Bool)] = []
+    private var leaseEvents: [LeaseEvent] = []
+    /// The events before which their lease may or may not have existed.
+    private var eventsOfUnknownLeases: [LogIndex] = []
 
     /// Bounds the time and the memory. Older entries are not compared with the database.
     private static let maxEntries = 200_000
@@ -43,7 +55,8 @@ struct LogSurvey {
         var writes = 0
         for index in log.indexes(after: start) {
             meter.show("comparing with the log", start.distance(to: index), of: start.distance(to: log.last))
-            switch log.request(at: index)?.effect {
+            let request = log.request(at: index)
+            switch request?.effect {
             case .write(let write):
                 writes += 1
                 let all = write.puts
@@ -54,10 +67,11 @@ struct LogSurvey {
                     let anchor = Anchor(index: index, id: -1, revision: .zero, writes: writes, followingPuts: following)
                     puts.updateValue(puts[print] == nil ? anchor : nil, forKey: print)
                 }
-            case .grant(let lease): leaseEvents.append((index, lease, true))
+            case .grant(let lease): leaseEvents.append(LeaseEvent(index: index, lease: lease, isGrant: true))
             case .revoke(let lease):
                 writes += 1
-                leaseEvents.append((index, lease, false))
+                let mayBeDenied = request?.command?.caller.map { !$0.user.isEmpty && $0.user != .root } ?? false
+                leaseEvents.append(LeaseEvent(index: index, lease: lease, isGrant: false, mayBeDenied: mayBeDenied))
             case .rules, nil: ruleChanges.append(index)
             case .compaction(let revision): compactions.append((index, revision))
             case .members, .nothing: break
@@ -79,6 +93,18 @@ struct LogSurvey {
         impliedPositions = anchors.filter { $0.followingPuts > 0 }.map {
             Record.Position(revision: $0.revision, sub: scan[$0.id].position.sub &+ UInt32($0.followingPuts))
         }
+        eventsOfUnknownLeases = findEventsOfUnknownLeases(scan)
+    }
+
+    private func findEventsOfUnknownLeases(_ scan: DatabaseScan) -> [LogIndex] {
+        var latest: [LeaseID: LeaseEvent] = [:]
+        return leaseEvents.filter { event in
+            if let previous = latest.updateValue(event, forKey: event.lease) { return previous.mayBeDenied }
+            // An earlier record names the lease. Either it has ended before the survey, or this grant has failed.
+            guard event.isGrant, let firstUse = scan.leases[event.lease] else { return false }
+            let earlier = anchors[..<anchors.partitioningIndex { $0.index >= event.index }]
+            return earlier.last.map { firstUse <= $0.revision } ?? false
+        }.map(\.index)
     }
 
     /// A put that failed can equal an older record. So an anchor counts only if a neighbour agrees with it.
@@ -94,12 +120,18 @@ struct LogSurvey {
     /// From here to `index`, users, roles and alarms have not changed.
     func lastRuleChange(through index: LogIndex) -> LogIndex { ruleChanges.last { $0 <= index } ?? start }
 
-    /// Whether a lease existed after this entry, for the leases that the log grants or revokes.
-    /// - Parameter used: the leases that records name. A lease that was never granted can be revoked too, in vain.
-    func leases(after index: LogIndex, used: Set<LeaseID>) -> [LeaseID: Bool] {
+    /// The small tables of a commit at `index` can be taken back as far as this entry.
+    func earliestRewind(from index: LogIndex) -> LogIndex {
+        max(lastRuleChange(through: index), eventsOfUnknownLeases.last { $0 <= index } ?? start)
+    }
+
+    /// Whether a lease existed after this entry, for the leases that the log grants or revokes. A lease that was never
+    /// granted can be revoked too, in vain, so a revocation counts as evidence only if a record names the lease.
+    func leases(after index: LogIndex, _ scan: DatabaseScan) -> [LeaseID: Bool] {
         var exists: [LeaseID: Bool] = [:]
         for event in leaseEvents where event.index <= index || exists[event.lease] == nil {
-            exists[event.lease] = event.index <= index ? event.isGrant : !event.isGrant && used.contains(event.lease)
+            let isUsed = scan.leases[event.lease] != nil
+            exists[event.lease] = event.index <= index ? event.isGrant : !event.isGrant && isUsed
         }
         return exists
     }
@@ -109,8 +141,9 @@ struct LogSurvey {
         Dictionary(leaseEvents.filter { !$0.isGrant }.map { ($0.lease, $0.index) }) { $1 }
     }
 
+    /// The leases that have certainly ended at some entry up to this one.
     func leasesRevoked(through index: LogIndex) -> Set<LeaseID> {
-        Set(leaseEvents.lazy.filter { !$0.isGrant && $0.index <= index }.map(\.lease))
+        Set(leaseEvents.lazy.filter { !$0.isGrant && !$0.mayBeDenied && $0.index <= index }.map(\.lease))
     }
 
     /// The leases that are granted or revoked in the entries between these two, in either order.

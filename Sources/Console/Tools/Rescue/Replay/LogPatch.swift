@@ -68,7 +68,7 @@ struct LogPatch {
             case .put(let put) where put.lease == .none || replay.hasLease(put.lease):
                 (change.key, change.index) = (put.key, index)
             // Its lease has ended since.
-            case .put(let put) where replay.tables.scan.leases.contains(put.lease): change.key = put.key
+            case .put(let put) where replay.tables.scan.leases[put.lease] != nil: change.key = put.key
             case .deleteRange(let deletion) where deletion.rangeEnd.isEmpty: change.key = deletion.key
             case .deleteRange(let deletion):
                 try delete(deletion, at: revisions)

@@ -169,7 +169,7 @@ final class Replay {
             return
         }
         let isRewound = position.index <= start.commit.applied.index
-        let namesUsedLease = write.puts.contains { tables.scan.leases.contains($0.lease) }
+        let namesUsedLease = write.puts.contains { tables.scan.leases[$0.lease] != nil }
         if isRewound, refusal == .compacted || refusal == .leaseNotFound && namesUsedLease {
             mayHaveRefusedWrongly = true
         }

@@ -92,7 +92,7 @@ final class RescuePlan {
     private func rewound(pastCompaction: Bool) -> StartingPoint? {
         for var commit in commits where isContinued(commit) {
             let compaction = survey.compactions.last { $0.index <= commit.applied.index && !pastCompaction }
-            let earliest = max(survey.lastRuleChange(through: commit.applied.index), compaction?.index ?? .zero)
+            let earliest = max(survey.earliestRewind(from: commit.applied.index), compaction?.index ?? .zero)
             guard let anchor = firstAnchor(of: commit, from: earliest) else { continue }
             commit.loadTables(from: scan, survey)
             guard commit.isWhole(through: anchor.revision), isCredible(commit), commit.contains(anchor.id) else {

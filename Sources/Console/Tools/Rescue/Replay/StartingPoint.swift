@@ -61,8 +61,8 @@ struct StartingPoint {
         let compacted = holes.filter { $0.lowerBound <= commit.compacted }
         lost = compacted.map { $0.lowerBound...min($0.upperBound, commit.compacted) }.merged() + gaps(scan, survey)
         if commit.damagedTables.contains(.lease) {
-            let logged = survey.leases(after: index, used: scan.leases)
-            set(Dictionary(uniqueKeysWithValues: scan.leases.map { ($0, true) }).merging(logged) { $1 })
+            let logged = survey.leases(after: index, scan)
+            set(scan.leases.mapValues { _ in true }.merging(logged) { $1 })
         }
     }
 
@@ -113,7 +113,7 @@ struct StartingPoint {
             else { continue }
             grantedSeconds[record.id] = record.grantedTTLSeconds
         }
-        set(survey.leases(after: anchor.index, used: scan.leases).filter { changed.contains($0.key) })
+        set(survey.leases(after: anchor.index, scan).filter { changed.contains($0.key) })
     }
 
     private mutating func set(_ exists: [LeaseID: Bool]) {
