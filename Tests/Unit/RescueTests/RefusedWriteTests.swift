@@ -53,6 +53,20 @@ import Testing
         #expect(!result.report.notice.isComplete && result.keys[victim] != nil && result.keys.count == 30)
     }
 
+    /// The survey lists only the first puts of an entry. The record of a later one is not that of an equal put.
+    @Test func aPutThatDidNotRunIsNotAnAnchor() throws {
+        var work = Workload(seed: 1, count: 0)
+        let puts = (1...6).map { RequestOp.put(PutRequest(key: [$0], value: [1])) }
+        work.addPuts(0..<20)
+        work.add(.txn, TxnRequest(success: Array(puts[..<5])).encode)
+        work.add(.txn, TxnRequest(failure: Array(puts[4...])).encode)
+        work.addPuts(20..<30)
+        // No replay starts before this entry.
+        setAlarm(false, in: &work)
+        let result = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0).rescue()
+        #expect(result.report.notice.problems == [] && result.keys.count == 35)
+    }
+
     @Test func aPutWithAnEndedLeaseDeletesNothing() throws {
         var work = Workload(seed: 1, count: 0)
         work.add(.put, PutRequest(key: victim, value: [1]).encode)

@@ -79,10 +79,10 @@ struct LogSurvey {
         }
         for (id, record) in scan.records.enumerated() where record.isPut {
             guard var anchor = puts[record.fingerprint] ?? nil else { continue }
-            let isUnique = anchor.id < 0 && !copiedKeys.contains(record.fingerprint.key)
-            if anchor.id >= 0, !unlistedKeys.contains(record.fingerprint.key) {
-                repeats.append((anchor.id, Record.ID(id)))
-            }
+            // A put that is not listed may have written this record.
+            let hasUnlistedPut = unlistedKeys.contains(record.fingerprint.key)
+            let isUnique = anchor.id < 0 && !hasUnlistedPut && !copiedKeys.contains(record.fingerprint.key)
+            if anchor.id >= 0, !hasUnlistedPut { repeats.append((anchor.id, Record.ID(id))) }
             (anchor.id, anchor.revision) = (Record.ID(id), record.position.revision)
             puts.updateValue(isUnique ? anchor : nil, forKey: record.fingerprint)
         }
