@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckAuth
 import Replica
 import Store
 import Testing
@@ -35,6 +36,43 @@ import Testing
         work.add(.put, PutRequest(key: victim, value: [2]).encode)
         setAlarm(false, in: &work)
         #expect(try rescuedValue(work, losing: 0) == [1])
+    }
+
+    /// Under an alarm, root deletes a key, and then a user without any role asks to delete the victim. etcd 3.5 does
+    /// that, and 3.6 refuses it. The database is that of 3.6, before it has written its storage version.
+    private func memberAfterADeletionUnderAnAlarm(rootDeletes key: String) throws -> StoppedMember {
+        var work = Workload(seed: 1, count: 0)
+        for name in [UserName.root, "stranger"] {
+            work.add(.userAdd) { $0.write(UserAddition(name: name, hasNoPassword: true).encoded()) }
+        }
+        work.add(.userGrantRole) { $0.write(NameFields(UserName.root.bytes, UserName.root.bytes).encoded()) }
+        work.add(.authEnable) { _ in }
+        work.add(.put, PutRequest(key: victim, value: [1]).encode)
+        work.addPuts(0..<20)
+        setAlarm(true, in: &work)
+        work.add(.deleteRange, DeleteRangeRequest(key: Array(key.utf8)).encode)
+        work.add(.deleteRange, DeleteRangeRequest(key: victim).encode)
+        setAlarm(false, in: &work)
+        var commands = work.commands
+        for place in commands.indices {
+            let user = place == commands.count - 2 ? "stranger" : UserName.root
+            commands[place].origin = .user(Caller(user: user, revision: 100))
+        }
+        return try StoppedMember(.etcd, commands, unapplied: 0)
+    }
+
+    @Test func aDatabaseWithoutADeletionShowsThatItWasRefused() throws {
+        let result = try memberAfterADeletionUnderAnAlarm(rootDeletes: "key 1").rescue()
+        #expect(result.report.notice.problems == [])
+        #expect(result.keys[victim] != nil)
+    }
+
+    @Test func aDatabaseThatHasLostAWriteDoesNotShowThat() throws {
+        let member = try memberAfterADeletionUnderAnAlarm(rootDeletes: "key 1")
+        let shorter = try memberAfterADeletionUnderAnAlarm(rootDeletes: "no key")
+        try member.write(shorter.read(shorter.database), to: member.database)
+        let result = try member.rescue()
+        #expect(!result.report.notice.isComplete && result.doubtful.contains(victim))
     }
 
     /// The read of a future revision fails the transaction. The revisions alone do not show which deletion has run.

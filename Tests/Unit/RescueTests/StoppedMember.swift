@@ -3,6 +3,7 @@ import Foundation
 import LMDBBackend
 import Log
 import PosixDisk
+import QuarterdeckAuth
 import QuarterdeckBoltFile
 import QuarterdeckPlatform
 import Raft
@@ -210,10 +211,16 @@ final class StoppedMember {
         }
         let fields: [Command.Kind: UInt32] = [
             .put: 4, .deleteRange: 5, .txn: 6, .compaction: 7, .leaseGrant: 8, .leaseRevoke: 9, .alarm: 10,
+            .authEnable: 1_000, .userAdd: 1_100, .userGrantRole: 1_104,
         ]
         let command = try Command.decode(entry.payload)
-        request.writeField(try #require(fields[command.kind]), command.body)
-        request.writeMessage(100) { $0.writeField(1, entry.index.rawValue) }
+        request.writeMessage(try #require(fields[command.kind])) { $0.write(command.body) }
+        request.writeMessage(100) { header in
+            header.writeField(1, entry.index.rawValue)
+            guard case .user(let caller) = command.origin else { return }
+            header.writeField(2, caller.user.bytes)
+            header.writeField(3, caller.revision)
+        }
         return request.bytes
     }
 }

@@ -221,7 +221,7 @@ package struct RescueReport: Sendable {
         let tables = trial.replay.tables
         let open = trial.replay.openCases.filter {
             (trial.isReleaseOpen || $0.leniency.isEmpty) && $0.revision >= tables.confirmedThrough
-                && ($0.index > plan.newest.applied.index || !plan.isNewestSound)
+                && ($0.index > plan.newest.applied.index || !plan.isNewestSound || trial.outrunsDatabase)
         }
         guard let first = open.first else { return }
         problem(

@@ -12,6 +12,9 @@ struct Trial {
     private(set) var conflicts: [Record.ID] = []
     /// Records of the database after the end of the result.
     let later: Range<Record.ID>
+    /// At the index of a database that looks sound, the replay has more revisions. Either a write of that database is
+    /// lost, or the member has refused an entry that the replay has applied.
+    let outrunsDatabase: Bool
     /// An earlier trial has contradicted a database that looks sound, and nothing explains it.
     private(set) var followsContradiction = false
     /// Another release of etcd would give another result, and the database does not rule that out.
@@ -24,6 +27,8 @@ struct Trial {
     /// The pages continue where the log ends.
     var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil && !hasRepeats }
     private var disagreements: Int { conflicts.count + later.count }
+    /// The lower one fits the database better.
+    private var misfit: (Int, Int) { (disagreements, outrunsDatabase ? 1 : 0) }
     /// The member may have applied an entry that the replay has refused.
     private var mayBeTooStrict: Bool {
         replay.mayHaveRefusedWrongly || replay.openCases.contains { $0.leniency != .inTransactions }
@@ -77,9 +82,9 @@ struct Trial {
         for variant in [.inTransactions, .underAlarm, [.inTransactions, .underAlarm]] as [Leniency]
         where met.isSuperset(of: variant) {
             let other = try Trial(Replay(start, plan.likelyLeniency.symmetricDifference(variant), plan), plan)
-            if other.disagreements < disagreements {
+            if other.misfit < misfit {
                 self = other
-            } else if other.disagreements == disagreements, !other.replay.tables.hasSameRecords(as: replay.tables) {
+            } else if other.misfit == misfit, !other.replay.tables.hasSameRecords(as: replay.tables) {
                 isReleaseOpen = true
                 let tables = other.replay.tables
                 keysOfOtherReleases += try tables.ids(from: tables.confirmedThrough.next).map(tables.key)
@@ -93,6 +98,7 @@ struct Trial {
         differingKeys = try StartAudit.differingKeys(before: replay, plan, plan.meter)
         hasStaleRecords = try !replay.start.isPatched && Self.hasStaleRecords(replay)
         try replay.run(plan.meter)
+        outrunsDatabase = plan.isNewestSound && replay.revisionAtNewest ?? .zero > plan.newest.revision
         later = plan.scan.firstID(from: replay.store.revision.next)..<Record.ID(plan.scan.records.count)
         findConflicts(plan.scan)
     }
