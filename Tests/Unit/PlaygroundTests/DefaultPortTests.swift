@@ -13,6 +13,9 @@ import Testing
         #expect(warning(at: port + 10) == nil)
         let other: Int32 = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(other) }
+        // An earlier test may have left the port in TIME_WAIT.
+        var reuse: Int32 = 1
+        try #require(setsockopt(other, SOL_SOCKET, SO_REUSEADDR, &reuse, socklen_t(MemoryLayout<Int32>.size)) == 0)
         var address = sockaddr_in()
         (address.sin_family, address.sin_port) = (sa_family_t(AF_INET), UInt16(port).bigEndian)
         address.sin_addr.s_addr = UInt32(0x7f00_0001).bigEndian
