@@ -211,6 +211,25 @@ import Testing
         #expect(bench.sent.count { $0 == .login } == 1 && bench.events.isEmpty && bench.health.sentence == "Healthy.")
     }
 
+    @Test(arguments: [false, true], [Int64(20), 100, 350])
+    func aMemberGetsTimeToApplyALogin(isStrict: Bool, lagMilliseconds: Int64) {
+        func bench(_ polling: Observer.Polling) -> ObserverBench {
+            ObserverBench(TroubleCase(login: "root"), polling) { cluster in
+                cluster.isStrict = isStrict
+                cluster.loginLagMilliseconds = lagMilliseconds
+            }
+        }
+        let once = bench(.onDemand())
+        once.inspect(.statusOnly)
+        #expect(once.observer.cluster.members.map(\.refusal) == [nil, nil, nil])
+        #expect(once.sent.count { $0 == .login } == 1)
+        #expect(once.sent.count { if case .status = $0 { true } else { false } } <= 10)
+
+        let console = bench(.console)
+        console.run(seconds: 1)
+        #expect(console.health.sentence == "Healthy." && console.sent.count { $0 == .login } == 1)
+    }
+
     @Test(arguments: [false, true], [Observer.Polling.console, .onDemand()])
     func aLostQuorumNeedsNoLogin(isStrict: Bool, polling: Observer.Polling) {
         let trouble = TroubleCase(

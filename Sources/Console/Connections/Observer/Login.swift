@@ -9,6 +9,8 @@ struct Login: Sendable {
     private static let intervalMilliseconds: Int64 = 5 * 60_000
     /// The pause between logins doubles up to these limits. A cluster that has its quorum back should be seen soon.
     private static let longestPause: (refused: Int64, noResponse: Int64) = (60_000, 4_000)
+    /// A member of etcd rejects a new token until it has applied that login. It gets this time for that.
+    private static let applyMilliseconds: Int64 = 400
 
     /// False: a certificate names the user, or nothing does.
     let hasPassword: Bool
@@ -20,6 +22,8 @@ struct Login: Sendable {
     private var tries = 0
     private var failures = 0
     private var isTokenStale = false
+    /// The last rejection of a token that was still new.
+    private var earlyRejection: Moment?
 
     init(hasPassword: Bool) { self.hasPassword = hasPassword }
 
@@ -48,6 +52,13 @@ struct Login: Sendable {
         schedule.isOpen(.login) && !schedule.hasPassed(Self.timeoutMilliseconds, since: schedule.sentAt(.login))
     }
 
+    /// Whether probes should wait for a member that may not have applied the login. Each pause doubles the token's age.
+    func pauses(_ schedule: inout Schedule) -> Bool {
+        guard let last, let earlyRejection else { return false }
+        let pause = (earlyRejection - last.at).clamped(to: 10...Self.applyMilliseconds)
+        return !schedule.hasPassed(pause, since: earlyRejection)
+    }
+
     mutating func take(_ outcome: Outcome<Void>, _ schedule: Schedule) {
         (last, mark, isTokenStale) = ((outcome, schedule.now), schedule.mark, false)
         tries += 1
@@ -59,11 +70,15 @@ struct Login: Sendable {
         !hasFailed && (refusal.cause == .token || refusal.cause == .anonymous && hasPassword)
     }
 
-    /// Tokens expire, so the first rejection only leads to another login.
-    /// - Returns: whether the probe should be sent again with a newer token.
+    /// Tokens expire, so the first rejection only leads to another login. A new token is only tried again.
+    /// - Returns: whether the probe should be sent again.
     mutating func excuses(_ refusal: Refusal, of probe: Probe, _ schedule: Schedule) -> Bool {
         guard hasPassword, isTokenRejected(by: refusal) else { return false }
         if isAwaited || !schedule.wasSent(probe, after: mark) { return true }
+        if let last, let sentAt = schedule.sentAt(probe), (0..<Self.applyMilliseconds).contains(sentAt - last.at) {
+            earlyRejection = schedule.now
+            return true
+        }
         isTokenStale = last.map { !(0..<pauseMilliseconds).contains(schedule.now - $0.at) } ?? false
         return isTokenStale
     }

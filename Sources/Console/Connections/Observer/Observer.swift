@@ -408,7 +408,7 @@ package struct Observer: Sendable {
         }
         if !options.nodes.isEmpty { schedule.send(.processes, every: pollMilliseconds) }
         login.sendIfDue(&schedule)
-        guard !login.isAwaited else { return }
+        guard !login.isAwaited, !login.pauses(&schedule) else { return }
         pages.keep(endpoints: pages.endpoints(for: directory.conclusive))
         requested.removeAll { schedule.require([$0.probe], after: $0.mark) }
         advanceRounds()

@@ -46,6 +46,9 @@ struct ModelCluster {
     var acceptsPassword = true
     var hasToken = false
     var rejectsTokens: Set<Int> = []
+    /// The last member applies a login this late, and rejects its token until then.
+    var loginLagMilliseconds: Int64 = 0
+    private var lastLogin = ModelCluster.start
     /// These have restarted, and have not applied the newest accounts.
     var lacksAccounts: Set<Int> = []
 
@@ -110,7 +113,9 @@ struct ModelCluster {
     /// nil: the member accepts the caller.
     private func refusal(by member: Int) -> Refusal? {
         guard trouble.login != "none", !trouble.has("new-cluster", on: member) else { return nil }
-        return !hasToken ? Refusal(.userEmpty) : rejectsTokens.contains(member) ? Refusal(.invalidAuthToken) : nil
+        guard hasToken else { return Refusal(.userEmpty) }
+        let lacksLogin = member == trouble.voters - 1 && (0..<loginLagMilliseconds).contains(now - lastLogin)
+        return lacksLogin || rejectsTokens.contains(member) ? Refusal(.invalidAuthToken) : nil
     }
 
     // MARK: A member's state
@@ -241,6 +246,7 @@ struct ModelCluster {
         if !members.isEmpty, !acceptsPassword { return .refused(Refusal(.authFailed)) }
         guard members.contains(where: model.commits) else { return .noResponse(Silence(.unknown, Self.timeout)) }
         hasToken = true
+        lastLogin = now
         return .success(())
     }
 
