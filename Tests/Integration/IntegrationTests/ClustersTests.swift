@@ -3,6 +3,7 @@ import Foundation
 import QuarterdeckTestSupport
 import Testing
 
+@testable import QuarterdeckConnections
 @testable import QuarterdeckTestProgram
 
 extension Integration {
@@ -36,6 +37,12 @@ extension Integration {
                 let file = "endpoints: \(endpoints)\nuser: root\npassword-command: echo secret\n"
                 try write("locked", file, in: scratch)
                 #expect(try await alerts(in: scratch).status == 0)
+                // A node reports a peer as silent only if that peer has once answered its probe.
+                let survivor = try cluster.nodes[2].endpoint
+                let metrics = MetricsProbe(try ClientConfiguration(survivor.text))
+                try await eventually("a round trip to each peer") {
+                    try await metrics.fetch(survivor).ranges(of: "peer_round_trip_time_seconds_count{").count == 2
+                }
                 try await cluster.nodes[0].kill()
                 cluster.nodes[1].process?.signal(SIGSTOP)
                 // The default level. With the runner's, a commit that times out does not keep the check open.
