@@ -120,6 +120,12 @@ func (a *actor) count(ctx context.Context, err error) bool {
 		errors.As(err, &call)
 		a.verdict.failCall(a.kind+", "+call.label, err)
 	}
+	a.record(err)
+	return err == nil
+}
+
+// record counts a call for the summary, without judging it.
+func (a *actor) record(err error) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	if err == nil {
@@ -127,7 +133,6 @@ func (a *actor) count(ctx context.Context, err error) bool {
 	} else if a.refused++; a.refused == 1 {
 		a.firstRefusal = err
 	}
-	return err == nil
 }
 
 func (a *actor) summary() string {
@@ -176,16 +181,20 @@ func (a *actor) repeat(ctx context.Context, c clients, r request) {
 func (a *actor) hold(ctx context.Context, c clients, r request) {
 	together(c.connections, func(int) {
 		connection := a.connect(c.at)
-		together(c.perConnection, func(int) {
-			err := connection.stream(ctx, r)
-			if ctx.Err() != nil {
-				// The stream was open until the end.
-				err = nil
-			} else if err != nil {
-				err = callError{r.label, err}
-			}
+		together(c.perConnection, func(int) { a.count(ctx, connection.holdStream(ctx, r)) })
+	})
+}
+
+// holdUnfinished is like hold, with a request that never ends. A member may take the memory of such a request back.
+func (a *actor) holdUnfinished(ctx context.Context, at role, connections int, r request) {
+	together(connections, func(int) {
+		started := time.Now()
+		err := a.connect(at).holdStream(ctx, r)
+		if isResetForStall(err, time.Since(started)) {
+			a.record(err)
+		} else {
 			a.count(ctx, err)
-		})
+		}
 	})
 }
 

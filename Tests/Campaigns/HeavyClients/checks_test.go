@@ -203,3 +203,16 @@ func TestEachLaggingWatcherMustGetTheLastWrite(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestOnlyALateRefusalOfAnUnfinishedRequestIsExcused(t *testing.T) {
+	refused := errors.New("stream error: stream ID 3; REFUSED_STREAM; received from peer")
+	if !isResetForStall(refused, 6*time.Second) {
+		t.Error("a refusal after the limit is not excused")
+	}
+	if isResetForStall(refused, time.Second) {
+		t.Error("a refusal before the limit is excused")
+	}
+	if isResetForStall(errors.New("connection reset by peer"), 6*time.Second) {
+		t.Error("another error is excused")
+	}
+}

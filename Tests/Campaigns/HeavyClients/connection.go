@@ -102,6 +102,14 @@ func (c caller) stream(ctx context.Context, r request) error {
 	}{io.MultiReader(bytes.NewReader(r.body), silence), silence})
 }
 
+// holdStream is like stream, but it is no error if the stream stays open until the context ends.
+func (c caller) holdStream(ctx context.Context, r request) error {
+	if err := c.stream(ctx, r); err != nil && ctx.Err() == nil {
+		return callError{r.label, err}
+	}
+	return nil
+}
+
 func (c caller) exchange(ctx context.Context, method string, body io.Reader) error {
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.address+method, body)
 	if err != nil {

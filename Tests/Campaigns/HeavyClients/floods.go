@@ -66,7 +66,7 @@ func connectionFlood(g generator) neighbour {
 		details: fmt.Sprintf("%d at the %v, %s", total, at, sort),
 		play: func(ctx context.Context, a *actor) {
 			if sort == "with an unfinished request" {
-				a.hold(ctx, clients{at, total, 1}, unfinished)
+				a.holdUnfinished(ctx, at, total, unfinished)
 				return
 			}
 			var opened atomic.Int64

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sort"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -35,6 +36,16 @@ func isAnswer(err error) bool {
 		return true
 	}
 	return strings.HasSuffix(err.Error(), "etcdserver: key not found")
+}
+
+// stallLimit is how long a request may stand still while others wait for its memory: see docs/reference/serve.md.
+// etcd has no such limit. A member counts it in sixteenths, and the first one may be short.
+const stallLimit = 5 * time.Second * 15 / 16
+
+// isResetForStall is true if a member has refused a request that was unfinished for at least that long.
+func isResetForStall(err error, age time.Duration) bool {
+	// Go's transport keeps the stream's error only as text.
+	return err != nil && age >= stallLimit && strings.Contains(err.Error(), "REFUSED_STREAM")
 }
 
 // failedCalls has the failures of each class of calls. A class is one request of one client.
