@@ -8,13 +8,16 @@ import Testing
 
 extension Integration {
     @Suite(.serialized) struct FirstLeaderTests {
-        /// With this timeout, no timer ends within 12 s.
-        private static let slowTimers = ["--election-timeout", "50000", "--heartbeat-interval", "100"]
+        /// With this timeout, no timer ends within 12 s. Founders campaign a fifth of a heartbeat apart. A longer pause
+        /// of one process can split the votes, and then the timer decides.
+        private static let slowTimers = ["--election-timeout", "50000", "--heartbeat-interval", "2500"]
 
         @Test func foundersElectWithoutATimerAndOpenTheirPortsAfterwards() async throws {
             let scratch = try Scratch(), cluster = try ServeCluster(3, extra: Self.slowTimers, in: scratch)
             for node in cluster.nodes {
-                try await eventually("the port of \(node.name)", seconds: 10) { LoopbackPort.isListening(node.clientPort) }
+                try await eventually("the port of \(node.name)\n\(cluster.logs)", seconds: 10) {
+                    LoopbackPort.isListening(node.clientPort)
+                }
                 let status = try await cluster.client.status(of: node.endpoint)
                 #expect(status.leader.rawValue != 0, "\(cluster.logs)")
             }
