@@ -220,7 +220,8 @@ extension Integration.ApplyTests {
         try await place.expect(["remove", "add", "join", "promote"])
         try await writer.waitForMore(50)
         failures = try await writer.finish("a killed member of etcd replaced")
-        #expect(failures.count <= 1, "\(failures)")
+        // One was under way on n3. If n3 was the leader, etcd also loses the next one, which a follower forwards to it.
+        #expect(failures.count <= 2, "\(failures)")
         await client.close()
         try await place.delete()
     }
