@@ -34,7 +34,8 @@ extension Integration.FirstUseTests {
             run.errors.contains("other terminals cannot control these services: ")
                 && run.errors.contains("not a directory") && !run.errors.contains("Domain"), "\(run.errors)")
         // Nor does a playground.
-        let playground = try ChildProcess([quarterdeck, "playground", "--nodes", "1", "--plain"], environment: environment, in: scratch)
+        let arguments = ["playground", "--nodes", "1", "--plain", "--base-port", "\(try TestPorts.base(1))"]
+        let playground = try ChildProcess([quarterdeck] + arguments, environment: environment, in: scratch)
         try await eventually("a leader\n\(playground.output)\(playground.errors)") { playground.output.contains("leader n1") }
         playground.signal(SIGINT)
         #expect(try await playground.exit() == 130 && playground.errors.isEmpty, "\(playground.errors)")
