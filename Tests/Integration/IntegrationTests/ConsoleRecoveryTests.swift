@@ -39,7 +39,7 @@ final class EtcdCluster {
     }
 
     func kill(_ member: Int) async throws { try await processes[member]?.killNow() }
-    func signal(_ member: Int, _ signal: Int32) { if let process = processes[member] { _ = Foundation.kill(process.pid, signal) } }
+    func signal(_ member: Int, _ signal: Int32) { processes[member]?.signal(signal) }
 
     func waitUntilItServes(_ credentials: [String] = []) async throws {
         try await eventually("an answer of etcd") { try await etcdctl.run(credentials + ["get", "x"]).status == 0 }
@@ -237,7 +237,7 @@ extension Integration {
                 try terminal.wait(for: "3/3")
                 let survivor = try await cluster.waitForLeader()
                 for node in cluster.nodes where node !== survivor {
-                    _ = Foundation.kill(try #require(node.process).pid, SIGSTOP)
+                    try #require(node.process).signal(SIGSTOP)
                 }
                 try terminal.wait(untilGone: "3/3")
                 // The claim is about this time: a server ends a connection at its fourth ping, and they are 5 s apart.

@@ -99,7 +99,12 @@ final class ChildProcess: @unchecked Sendable {
         }
     }
 
-    func signal(_ number: Int32) { if status == nil { kill(pid, number) } }
+    /// After SIGSTOP it waits until all threads have stopped. On a busy machine, some run on for a while.
+    func signal(_ number: Int32) {
+        guard status == nil, kill(pid, number) == 0, number == SIGSTOP else { return }
+        var change = siginfo_t()
+        while waitid(P_PID, id_t(pid), &change, WSTOPPED | WEXITED | WNOWAIT) != 0, errno == EINTR {}
+    }
 
     func exit(seconds: Double = defaultWaitSeconds) async throws -> Int32 {
         try await eventually("end of process \(pid); it wrote:\n\(output)\(errors)", seconds: seconds) { status != nil }
