@@ -7,14 +7,17 @@ import Synchronization
 
 /// Long work of a command without a console, in the background, while the main thread waits for signals. ^C cancels
 /// it, and it may clean up. A second ^C, or `Completion.stopLimit`, ends the wait for that.
-package struct CommandTask {
+package final class CommandTask: Sendable {
     /// Taken before any thread exists.
     package let signals: SignalInbox
+    /// The signal that has asked the command to end. A step may succeed in spite of it, but no other step follows.
+    private let received = Mutex<ProcessSignal?>(nil)
 
     package init(signals: SignalInbox) { self.signals = signals }
 
     /// - Throws: what `body` throws. After a signal the status says which one.
     package func run<T: Sendable>(_ body: @escaping @Sendable () async throws -> T) throws -> T {
+        try requireNoSignal()
         let outcome = Mutex<Result<T, any Error>?>(nil), flag = Completion()
         let task = Task.detached {
             let result: Result<T, any Error>
@@ -30,6 +33,7 @@ package struct CommandTask {
             ending = arrived.first(where: \.asksToEnd)
         }
         if let ending {
+            received.withLock { $0 = ending }
             task.cancel()
             guard flag.wait(atMost: Completion.stopLimit, signals: signals) else {
                 let text = "stopped without waiting any longer: a write that was under way may have succeeded"
@@ -44,6 +48,7 @@ package struct CommandTask {
 
     /// A line that a person types. nil: nobody is there to ask.
     package func ask(_ question: String) throws -> String? {
+        try requireNoSignal()
         guard isatty(STDERR_FILENO) == 1 else { return nil }
         let terminal = open("/dev/tty", O_RDWR | O_CLOEXEC)
         guard terminal >= 0 else { return nil }
@@ -61,6 +66,11 @@ package struct CommandTask {
             guard read(terminal, &byte, 1) == 1, byte != 10 else { return String(decoding: line, as: UTF8.self).trimmedOfBlanks }
             line.append(byte)
         }
+    }
+
+    private func requireNoSignal() throws {
+        guard let signal = received.withLock({ $0 }) else { return }
+        throw CommandFailure(description: "stopped", status: signal.status)
     }
 }
 
