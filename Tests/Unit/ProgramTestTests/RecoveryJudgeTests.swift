@@ -146,6 +146,38 @@ import Testing
         #expect(seen == "passed")
     }
 
+    /// The client calls the members in turn. Each call to n1 times out, and so does its retry, which has no time left.
+    /// The deadline may fall into such a call.
+    @Test(arguments: [500, 2_000, 3_000, 4_500], [0, 300, 900, 1_700, 2_300, 4_100])
+    mutating func aClientThatStillCallsTheBadMemberFailsAtAnyDeadline(timeout: Milliseconds, shift: Milliseconds) {
+        let key = Key("/config/limit")
+        situation.deadline += shift
+        var member: UInt64 = 1
+        var nextAt: Milliseconds = 0
+        for now in stride(from: Milliseconds(0), to: 60_000, by: 100) {
+            situation.now = now + 1
+            if now == 4_000 {
+                learn()
+                situation.bad = .init(member: MemberID(1), trouble: .cutOff)
+            }
+            if now == nextAt {
+                var call = TracedCall(method: .range, member: MemberID(member), began: now, process: 1)
+                call.subject = key
+                trace.begin(0, call)
+            }
+            let waits = member == 1 && now >= 4_000
+            if now == nextAt + (waits ? timeout : 0) {
+                trace.end(0, at: now) { $0.failure = waits ? "timed out" : nil }
+                if waits { trace.add(.range, by: 1, at: now + 1) { ($0.subject, $0.failure) = (key, "timed out") } }
+                member = member % 3 + 1
+                nextAt = now + 200
+            }
+            if now > 4_000, verdict != nil { break }
+        }
+        #expect(seen?.contains("still goes to n1, and fails") == true, "\(seen ?? "no verdict")")
+        #expect(verdict?.finding?.isWeak == false)
+    }
+
     enum Job: CaseIterable { case repeatsElsewhere, waitsFirst, givesUp }
 
     /// Each run asks n1 first, which is cut off from 4 s on.

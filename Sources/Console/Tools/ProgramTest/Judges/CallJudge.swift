@@ -65,10 +65,7 @@ struct CallJudge {
 
     private var now: Milliseconds { situation.now }
 
-    /// - Parameter isDriveBack: the user's own requests are as before.
-    func standings(isDriveBack: Bool) -> [Standing] {
-        [failures(isDriveBack: isDriveBack)] + baseline.calls.map(standing) + [rotation]
-    }
+    var regularCalls: [Standing] { baseline.calls.map(standing) + [rotation] }
 
     // MARK: Failures
 
@@ -88,7 +85,9 @@ struct CallJudge {
             isFailure: true, seen: subject(worker(of: call)) + seen, advice: Advice.deadline, isWeak: !call.blocks)
     }
 
-    private func failures(isDriveBack: Bool) -> Standing {
+    /// It is unknown while a call is slow or waits for the bad member.
+    /// - Parameter isDriveBack: the user's own requests are as before.
+    func failures(isDriveBack: Bool) -> Standing {
         let bad = situation.bad?.member
         if let last = troubled.last, last.ended > situation.deadline {
             var finding = share(like: last)

@@ -27,15 +27,16 @@ struct RecoveryJudge: Codable {
     func verdict(in trace: CallTrace) -> Verdict? {
         let now = situation.now
         let drive = baseline.drive.map { DriveJudge(before: $0, situation: situation).standing(in: trace) }
-        let calls = CallJudge(trace, baseline, situation).standings(isDriveBack: drive?.time != nil)
+        let calls = CallJudge(trace, baseline, situation)
+        let failures = calls.failures(isDriveBack: drive?.time != nil)
         let role = RoleJudge(baseline: baseline, situation: situation).standing(in: trace)
         let leases = LeaseJudge(trace, baseline, situation).standings
-        let all = [role] + watchStandings(trace) + leases + calls + [drive ?? .back(0)]
+        let all = [role] + watchStandings(trace) + leases + [failures] + calls.regularCalls + [drive ?? .back(0)]
         let findings = all.compactMap(\.finding)
         if let first = findings.first(where: { $0.isFailure && !$0.isWeak }) ?? findings.first(where: \.isFailure) {
-            // The next run of the drive may turn a suspicion into a failure.
-            let awaitsDrive = first.isWeak && drive == .unknown && now <= limit
-            return now > situation.deadline && !awaitsDrive
+            // The next run of the drive, or the end of an open call, may turn a suspicion into a failure.
+            let awaitsEvidence = first.isWeak && (drive == .unknown || failures == .unknown) && now <= limit
+            return now > situation.deadline && !awaitsEvidence
                 ? .notRecovered(end(in: trace) ?? advising(first, trace)) : nil
         }
         guard !all.contains(.unknown) else {
