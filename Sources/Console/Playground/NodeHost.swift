@@ -75,7 +75,8 @@ package protocol NodeHost: AnyObject, Sendable {
     /// Stops all nodes cleanly, and removes the data directory if it is temporary. Takes about 200 ms at most. Never throws.
     func shutDown() async
 
-    /// Removes temporary data just before the process ends by a signal, without waiting for nodes. Called instead of `shutDown`, from the main thread.
+    /// Removes temporary data without waiting for nodes. It may follow `shutDown`, or replace it just before the
+    /// process ends by a signal.
     func abandon()
 }
 

@@ -143,6 +143,8 @@ package final class ClusterSession: CommandRunner, SessionPart {
         // An operation on a node with a stuck disk ends only with the node.
         await host?.shutDown()
         await tasks.stop()
+        // A step of the start may have written into the temporary directory while the host removed it.
+        host?.abandon()
         commands.close()
         await keys.reader.places.close()
         mailbox.disconnect()
