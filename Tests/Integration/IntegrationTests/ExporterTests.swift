@@ -45,6 +45,18 @@ private struct StrictPage {
 }
 
 extension Integration.ExporterTests {
+    @Test func aSignalEndsTheOnlyPageWithoutAnotherRequest() async throws {
+        let scratch = try Scratch()
+        let silent = try Listener()
+        let command = [quarterdeck, "exporter", "--once", "--endpoints", "127.0.0.1:\(silent.port)"]
+        let once = try ChildProcess(command, in: scratch)
+        try await eventually("its first connection") { silent.hasCaller }
+        once.signal(SIGTERM)
+        #expect(try await once.exit() == 128 + SIGTERM)
+        #expect(once.output.isEmpty && once.errors == "quarterdeck: stopped\n", "\(once.errors)")
+        withExtendedLifetime(silent) {}
+    }
+
     @Test func membersWithPagesAndWithout() async throws {
         try await withServers(3) { cluster in
             for number in 0..<20 { _ = try await cluster.client.put("app/\(number)", "value") }

@@ -99,7 +99,8 @@ private struct Sleeper: NodeProgram {
     func shutDown() async {}
 }
 
-private final class Listener {
+/// A port that takes connections, and never responds.
+final class Listener {
     let port: Int
     private let descriptor: Int32
 
@@ -117,6 +118,11 @@ private final class Listener {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) }
         } == 0
         guard isBound, listen(descriptor, 4_096) == 0 else { throw Late(description: "listen: \(String(cString: strerror(errno)))") }
+    }
+
+    var hasCaller: Bool {
+        var wait = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        return poll(&wait, 1, 0) == 1
     }
 
     deinit { close(descriptor) }

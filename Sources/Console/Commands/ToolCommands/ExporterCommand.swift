@@ -74,7 +74,7 @@ package struct ExporterCommand: ParsableCommand {
         let limit = Duration.nanoseconds(timeout.nanoseconds), once = once
         defer { Completion.after { await collector.end() }.wait(atMost: .seconds(1), signals: work.signals) }
         try work.run {
-            if once { return StandardStream.output.write(await collector.onlyPage()) }
+            if once { return StandardStream.output.write(try await collector.onlyPage()) }
             let server = try await HTTPListener.start(address, identity) { question in
                 guard question.path == "/metrics" else { return HTTPAnswer(question.path == "/" ? 200 : 404, "Metrics of \(cluster.name) are at /metrics\n") }
                 guard ["GET", "HEAD"].contains(question.method) else { return HTTPAnswer(405, "GET only\n") }

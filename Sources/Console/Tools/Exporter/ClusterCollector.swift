@@ -57,11 +57,13 @@ package final class ClusterCollector: Sendable {
     }
 
     /// The page of a check that looks only once: after every claim is decided, and with the figures that are slow.
-    package func onlyPage() async -> String {
+    /// - Throws: `CancellationError`, since the page would be incomplete.
+    package func onlyPage() async throws -> String {
         let start = ContinuousClock.now
         let look = await observer.inspect(.verdict())
+        try Task.checkCancellation()
         slow.look(in: tasks)
-        await slow.ended()
+        try await slow.ended()
         return text(look, took: ContinuousClock.now - start)
     }
 

@@ -40,8 +40,8 @@ final class SlowFigures: Sendable {
         self.remark = remark
     }
 
-    /// What has begun.
-    func ended() async { await state.withLock { $0.task }?.ended() }
+    /// Waits for the read that has begun, unless the caller is cancelled.
+    func ended() async throws { try await state.withLock { $0.task }?.value }
 
     /// Begins, if it is time for it.
     func look(in tasks: TaskTree) {
