@@ -101,7 +101,10 @@ extension Integration.TLSTests {
                     }
                     var found: Set<String> = []
                     for client in clients {
-                        let result = try await running.ctl(scratch).run(client.flags + ["--dial-timeout=1s", "--command-timeout=1s", "put", "k", "v"])
+                        // A refused client waits for its whole timeout. The others must not fail on a busy machine.
+                        let timeout = letsIn.contains(client.name) ? "20s" : "1s"
+                        let limits = ["--dial-timeout=\(timeout)", "--command-timeout=\(timeout)"]
+                        let result = try await running.ctl(scratch).run(client.flags + limits + ["put", "k", "v"])
                         if result.status == 0 { found.insert(client.name) }
                     }
                     #expect(found == letsIn, "\(program.last!): a server \(name)")
