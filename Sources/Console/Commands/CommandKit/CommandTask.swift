@@ -15,8 +15,24 @@ package final class CommandTask: Sendable {
 
     package init(signals: SignalInbox) { self.signals = signals }
 
+    /// Runs a step that may write. Its result is returned also after a signal, since it says what was written.
     /// - Throws: what `body` throws. After a signal the status says which one.
     package func run<T: Sendable>(_ body: @escaping @Sendable () async throws -> T) throws -> T {
+        let doubt = "stopped without waiting any longer: a write that was under way may have succeeded"
+        return try wait(for: body, ifAbandoned: doubt)
+    }
+
+    /// Runs a step that only reads. A signal discards its result and its error, in which a cancelled call would look
+    /// like a member that does not answer.
+    package func fetch<T: Sendable>(_ body: @escaping @Sendable () async throws -> T) throws -> T {
+        let result = Result { try wait(for: body, ifAbandoned: "stopped") }
+        try requireNoSignal()
+        return try result.get()
+    }
+
+    private func wait<T: Sendable>(
+        for body: @escaping @Sendable () async throws -> T, ifAbandoned text: String
+    ) throws -> T {
         try requireNoSignal()
         let outcome = Mutex<Result<T, any Error>?>(nil), flag = Completion()
         let task = Task.detached {
@@ -36,7 +52,6 @@ package final class CommandTask: Sendable {
             received.withLock { $0 = ending }
             task.cancel()
             guard flag.wait(atMost: Completion.stopLimit, signals: signals) else {
-                let text = "stopped without waiting any longer: a write that was under way may have succeeded"
                 throw CommandFailure(description: text, status: ending.status)
             }
         }

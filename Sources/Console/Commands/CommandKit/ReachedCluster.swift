@@ -84,7 +84,7 @@ package struct ReachedCluster: Sendable {
     /// since they may belong to another one.
     package func checkedClient(_ work: CommandTask) throws -> EtcdClient {
         let all = try client()
-        let identity = try work.run { try await all.requireOneCluster() }
+        let identity = try work.fetch { try await all.requireOneCluster() }
         guard let identity, !identity.unanswered.isEmpty else { return all }
         let places = Format.list(identity.unanswered.map(\.text))
         Say.complain("\(places) did not answer, and will not be used")

@@ -38,7 +38,7 @@ package struct ClientsCommand: ParsableCommand {
         } catch {
             throw CommandFailure(description: "\(error)")
         }
-        let survey = try work.run { try await ClientSurvey.read(client) }
+        let survey = try work.fetch { try await ClientSurvey.read(client) }
         let listing = ClientListing(survey, at: Moment(microseconds: Clock.nowMicroseconds()))
         if json { try Say.json(listing) } else { listing.print() }
         for (member, reason) in survey.missing {

@@ -69,7 +69,7 @@ package struct ApplyCommand: ParsableCommand {
         let limit = Duration.nanoseconds(timeout?.nanoseconds ?? 120_000_000_000)
         let application = try Application(blueprint, path: Paths.expanded(file), options: options, limit: limit, route: route) { try await PasswordCommand.run($0) }
         if delete { return try end(application, work) }
-        let plan = try work.run { application.plan(try await application.look()) }
+        let plan = try work.fetch { application.plan(try await application.look()) }
         if isLooking { return try tell(plan, of: blueprint, application.health) }
         if let obstacle = plan.obstacle { throw CommandFailure(description: "\(blueprint.name): \(obstacle)") }
         if !plan.steps.isEmpty, !isAgreed { try ask(plan, of: blueprint, work) }

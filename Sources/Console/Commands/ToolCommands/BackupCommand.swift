@@ -106,7 +106,7 @@ extension BackupCommand {
             let work = CommandTask(signals: SignalInbox.install())
             let client = try reached.withoutPrefix.client(), log = BackupCommand.log(json: json)
             // The service keeps all endpoints, and asks them again before each full backup.
-            _ = try work.run { try await client.requireOneCluster() }
+            _ = try work.fetch { try await client.requireOneCluster() }
             let service = BackupService(ClusterLink(client: client, name: reached.name), to: place.target, coding: coding, options: options, log: log)
             let address = metrics.flatMap { HTTPListener.Address($0) }
             try work.run {
@@ -216,7 +216,7 @@ extension BackupCommand {
 
         func run() throws {
             let target = place.target, work = CommandTask(signals: SignalInbox.install())
-            let (catalogue, notes) = try work.run {
+            let (catalogue, notes) = try work.fetch {
                 try await BlockingWork.run { stop in
                     let catalogue = Catalogue(names: try target.list(stop))
                     var notes: [BackupName: BackupNote] = [:]
@@ -290,7 +290,7 @@ extension BackupCommand {
         func run() throws {
             let (target, coding, isAll, parent) = (place.target, try place.coding(), all, workDirectory)
             let work = CommandTask(signals: SignalInbox.install())
-            let findings = try work.run {
+            let findings = try work.fetch {
                 try await BlockingWork.run { stop in
                     let verification = Verification(target, coding: coding, work: try WorkFolder(in: parent))
                     return try Catalogue(names: try target.list(stop)).lines.flatMap { line in

@@ -47,7 +47,7 @@ package struct CopyCommand: ParsableCommand {
         let work = CommandTask(signals: SignalInbox.install())
         let (reader, client) = (try from.checkedClient(work), try to.checkedClient(work))
         let key = Key(ranges.first.flatMap { $0.start.isEmpty ? nil : $0.start } ?? [0])
-        if try work.run({ try await reader.mayReachSameCluster(as: client, readable: key) }) {
+        if try work.fetch({ try await reader.mayReachSameCluster(as: client, readable: key) }) {
             if mapping.isEmpty {
                 let reason =
                     "\(from.name) and \(to.name) are one cluster: to copy a directory in it, add --map OLD=NEW. "
@@ -61,7 +61,7 @@ package struct CopyCommand: ParsableCommand {
         let input = ClusterInput(reader, name: from.name, words: words, filter: filter, mapping: mapping, order: order)
         var run = TransferRun(
             work: work, client: client, cluster: to, flags: write, source: from.name, order: order, feed: input.feed)
-        (run.doubts, run.safeguard) = (try work.run(input.doubts), safeguard)
+        (run.doubts, run.safeguard) = (try work.fetch(input.doubts), safeguard)
         try run.run()
         if let note = input.note { Say.complain(note) }
     }

@@ -67,6 +67,7 @@ package final class Application: Sendable {
 
     // MARK: Looking
 
+    /// - Throws: `CancellationError` in a cancelled task, whose calls end early and leave the findings incomplete.
     package func look() async throws -> Findings {
         var findings = Findings()
         let record = state.withLock { $0.record }
@@ -106,6 +107,7 @@ package final class Application: Sendable {
         if !blueprint.access.isEmpty, findings.cluster?.leader != nil {
             do { findings.access = try await link.access() } catch { findings.accessProblem = "\(error)" }
         }
+        try Task.checkCancellation()
         return findings
     }
 
@@ -142,12 +144,19 @@ package final class Application: Sendable {
         var done: [Done] = []
         // A step whose answer was lost. The next look shows whether it was done.
         var open: (step: PlannedStep, since: ContinuousClock.Instant)?
+        // The steps that follow the current one, according to the last plan.
+        var expected = agreed?.steps ?? []
         var unanswered = 0
         /// The releases that members were to run when this run began.
         var releases: [String: Set<String>]?
         while true {
-            let findings = try await look()
+            let findings: Findings
+            do { findings = try await look() } catch is CancellationError {
+                guard let open else { throw stopped(nil, done, ApplyPlan(steps: expected)) }
+                throw stoppedInDoubt("no answer came", done, ApplyPlan(steps: [open.step] + expected))
+            }
             let plan = plan(findings)
+            expected = Array(plan.steps.dropFirst())
             if let (step, start) = open, !plan.steps.contains(where: { $0.isSame(as: step) }) {
                 done.append(Done(step: step, fact: "no answer came, and it is done", milliseconds: Self.milliseconds(since: start)))
                 tell(.ended(step, fact: done[done.count - 1].fact, milliseconds: done[done.count - 1].milliseconds))
@@ -189,8 +198,7 @@ package final class Application: Sendable {
                     if unanswered > Application.unansweredLimit { throw error }
                     try await leader(patience)
                 } catch {
-                    let reason = error is CancellationError ? "no answer came" : "\(error)"
-                    throw stopped("\(reason). It may or may not have been done", done, plan, status: CommandFailure.unanswered)
+                    throw stoppedInDoubt(error is CancellationError ? "no answer came" : "\(error)", done, plan)
                 }
                 open = (next, start)
                 continue
@@ -227,6 +235,10 @@ package final class Application: Sendable {
         show(done, plan.steps, state: .stopped, failure: reason)
         let place = plan.steps.first.map { "at step \(done.count + 1) of \(done.count + plan.steps.count), \($0.step.text)" } ?? "after \(Format.plural(Int64(done.count), "step"))"
         return CommandFailure(description: "stopped \(place)" + (reason.map { ": \($0)" } ?? "") + ". The same command goes on from there", status: status)
+    }
+
+    private func stoppedInDoubt(_ reason: String, _ done: [Done], _ plan: ApplyPlan) -> CommandFailure {
+        stopped("\(reason). It may or may not have been done", done, plan, status: CommandFailure.unanswered)
     }
 
     private func show(_ done: [Done], _ rest: [PlannedStep], state phase: DeploymentProgress.State, failure: String? = nil) {
