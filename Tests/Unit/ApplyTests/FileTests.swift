@@ -30,6 +30,11 @@ enum Sample {
         #expect(blueprint.notes.isEmpty)
     }
 
+    @Test func theRunningProgramIsQuarterdeckUnderAnyName() throws {
+        let blueprint = try Blueprint.parse("name: dev\nmembers: 1", in: "/a", program: "/bin/qd", rules: Sample.rules)
+        #expect(blueprint.members.map(\.program.words) == [["/bin/qd", "serve"]])
+    }
+
     /// Taking n2 out of the list must not give its address to n3.
     @Test func aMemberKeepsItsPortWhenAnotherOneGoes() throws {
         let all = try Sample.read("name: dev\nmembers: [n1, n2, n3]"), fewer = try Sample.read("name: dev\nmembers: [n1, n3]")

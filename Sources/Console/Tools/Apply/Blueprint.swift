@@ -64,6 +64,13 @@ extension Blueprint {
             kind = path.split(separator: "/").last?.hasPrefix("quarterdeck") == true ? .quarterdeck : .etcd
         }
 
+        /// The running program is Quarterdeck, whatever its file is called.
+        static func own(at path: String) -> Program {
+            var program = Program(path)
+            program.kind = .quarterdeck
+            return program
+        }
+
         /// The words before the flags.
         var words: [String] { kind == .quarterdeck ? [path, "serve"] : [path] }
     }

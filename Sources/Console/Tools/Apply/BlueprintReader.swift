@@ -215,7 +215,9 @@ struct BlueprintReader {
         if let version = settings.version, !version.allSatisfy({ $0.isNumber || $0 == "." }) || !version.contains(".") {
             throw Entries.fault(place.node, "version: \"\(version)\" is none such as 3.5.16")
         }
-        guard let text = settings.program, text != "quarterdeck" else { return Blueprint.Program(place.isHere ? program : "quarterdeck") }
+        guard let text = settings.program, text != "quarterdeck" else {
+            return .own(at: place.isHere ? program : "quarterdeck")
+        }
         if text.contains("{version}"), settings.version == nil { throw Entries.fault(place.node, "program: \(text) needs a version") }
         let filled = try fill(text, "program", place)
         // A name alone is found as shells find it.
