@@ -7,7 +7,9 @@ extension ServeFlags {
         ServeFlag("experimental-corrupt-check-time", .time, "0s", also: ["corrupt-check-time"],
               "How often the members compare their states, if anything "
             + "was written. 0s is every second here: it costs next to nothing and cannot be switched off."),
-        ServeFlag("experimental-enable-lease-checkpoint", .truth, "true", "A new leader keeps the remaining TTL of leases. (etcd: false)"),
+        ServeFlag(
+            "experimental-enable-lease-checkpoint", .truth, "true",
+            "Only the first election after a renewal restarts a TTL. (etcd: false)"),
         ServeFlag("experimental-enable-lease-checkpoint-persist", .truth, "true", "The remaining TTL is always persisted. (etcd: false)"),
         ServeFlag("experimental-watch-progress-notify-interval", .time, "10m", also: ["watch-progress-notify-interval"],
                   "How often an idle watch gets the progress notification it asked for; at least 100ms. 0 for 10m."),
