@@ -10,8 +10,6 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-# These copies must stay as they were released.
-RELEASED_PROGRAMS = ROOT / "Tests/Fixtures/Interface"
 COLUMNS = 120
 EXEMPT_COLUMNS = 180
 
@@ -27,8 +25,8 @@ SUFFIXES = {".swift": Language.SWIFT, ".go": Language.GO, ".py": Language.PYTHON
 
 
 def language_of(path: Path) -> Language | None:
-    """Uses the first line of a file without an extension. A symlink or a released program has no language."""
-    if path.is_symlink() or not path.is_file() or path.is_relative_to(RELEASED_PROGRAMS):
+    """Uses the first line of a file without an extension. A symlink has no language."""
+    if path.is_symlink() or not path.is_file():
         return None
     if path.suffix:
         return SUFFIXES.get(path.suffix)
