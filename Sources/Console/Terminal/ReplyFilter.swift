@@ -1,8 +1,8 @@
 import CQuarterdeckNcurses
 import QuarterdeckWidgets
 
-/// Takes the terminal's colour reports out of its input, however a network has split them. It holds input back while
-/// that may be the beginning of a reply, and passes it on unchanged if it is not.
+/// Takes the terminal's colour reports out of its input, and finds the beginnings of its other reports, however a
+/// network has split them. It holds input back while that may begin a report, and passes it on unchanged if not.
 struct ReplyFilter {
     typealias Raw = InputDecoder.Raw
 
@@ -16,9 +16,16 @@ struct ReplyFilter {
     private var text = ""
     /// A report has ended with the Escape of ST, whose backslash is still to come.
     private var awaitsBackslash = false
+    /// An Escape has been passed on as a key, since that must not wait. The rest of a report may still follow.
+    private var followsEscape = false
+
+    /// ncurses recognizes these only if they arrive in one piece.
+    private static let beginnings: [String: Int] = [
+        "[?": QD_REPORT_PRIVATE, "[<": QD_REPORT_MOUSE, "[M": QD_REPORT_OLD_MOUSE,
+    ]
 
     /// Whether the held input may be typed keys. The caller then calls `release` after a short time.
-    var mayHoldKeys: Bool { !held.isEmpty && !text.contains(";") }
+    var mayHoldKeys: Bool { followsEscape || !held.isEmpty && !text.contains(";") }
 
     /// - Returns: the input that is not part of a report.
     mutating func feed(_ raw: Raw) -> [Raw] {
@@ -27,6 +34,10 @@ struct ReplyFilter {
             if raw == .character(0x5c) { return [] }
         }
         guard !held.isEmpty else {
+            if raw != .pause, exchange(&followsEscape, with: false), raw == .character(0x5b) {
+                (held, text) = ([raw], "[")
+                return []
+            }
             guard raw == .character(27) else { return [raw] }
             held = [raw]
             return []
@@ -34,7 +45,10 @@ struct ReplyFilter {
         switch raw {
         case .pause:
             if held.last != .pause { held.append(.pause) }
-            return expectsReplies || text.count > 1 ? [] : release()
+            if expectsReplies || text == "[" || text.count > 1 { return [] }
+            let isEscape: Bool = text.isEmpty
+            defer { followsEscape = isEscape }
+            return release()
         case .character(let value): return feed(character: value)
         case .key: return giveUp(at: raw)
         }
@@ -42,7 +56,7 @@ struct ReplyFilter {
 
     /// Ends the wait for the rest of a reply, and returns the held input.
     mutating func release() -> [Raw] {
-        defer { (held, text) = ([], "") }
+        defer { (held, text, followsEscape) = ([], "", false) }
         return held
     }
 
@@ -57,10 +71,9 @@ struct ReplyFilter {
         }
         guard value < 0x7f else { return giveUp(at: .character(value)) }
         let longer = text + String(UnicodeScalar(UInt8(value)))
-        if longer == "[?" {
-            // ncurses recognizes this beginning only if it arrives in one piece.
+        if let report = Self.beginnings[longer] {
             _ = release()
-            return [.key(UInt32(QD_REPORT_PRIVATE))]
+            return [.key(UInt32(report))]
         }
         guard longer == "[" || ColorReport(longer) != nil else { return giveUp(at: .character(value)) }
         held.append(.character(value))

@@ -148,7 +148,7 @@ package final class Terminal: CellSink {
         var value: UInt32 = 0
         var hasRead = false
         reading: while !(untilFence && decoder.hasFence) {
-            switch Int(qd_next_input(&value)) {
+            switch Int(decoder.wantsBytes ? qd_next_byte(&value) : qd_next_input(&value)) {
             case QD_INPUT_CHARACTER: decoder.feed(.character(value), into: &unread)
             case QD_INPUT_KEY: decoder.feed(.key(value), into: &unread)
             default: break reading

@@ -34,6 +34,8 @@ package struct InputDecoder {
         /// Inside a sequence that nobody knows: swallowed up to its final byte.
         case unknownSequence(introducer: UInt32, length: Int)
         case mouse([UInt8])
+        /// The button, the column and the row, each as one byte that is 32 higher.
+        case oldMouse([UInt32])
         case privateReport([UInt8])
         case paste
     }
@@ -48,6 +50,11 @@ package struct InputDecoder {
     /// Whether a sequence is half received.
     package var isInsideSequence: Bool {
         if case .ground = state { false } else { true }
+    }
+
+    /// The next input is not UTF-8, so the caller must feed it byte by byte.
+    var wantsBytes: Bool {
+        if case .oldMouse = state { true } else { false }
     }
 
     package mutating func feed(_ raw: Raw, into events: inout [TerminalEvent]) {
@@ -67,6 +74,7 @@ package struct InputDecoder {
         case .escape: escape(raw, into: &events)
         case .unknownSequence(let introducer, let length): unknown(raw, introducer, length, into: &events)
         case .mouse(let text): mouse(raw, text, into: &events)
+        case .oldMouse(let bytes): oldMouse(raw, bytes, into: &events)
         case .privateReport(let text): privateReport(raw, text, into: &events)
         case .paste: paste(raw, into: &events)
         }
@@ -81,6 +89,7 @@ package struct InputDecoder {
         case .key(let code):
             switch Int(code) {
             case QD_REPORT_MOUSE: state = .mouse([])
+            case QD_REPORT_OLD_MOUSE: state = .oldMouse([])
             case QD_REPORT_PRIVATE: state = .privateReport([])
             case QD_REPORT_PASTE_BEGIN: state = .paste
             case QD_REPORT_PASTE_END: break // its beginning was lost
@@ -141,6 +150,14 @@ package struct InputDecoder {
         default:
             state = .ground // garbage: drop it
         }
+    }
+
+    private mutating func oldMouse(_ raw: Raw, _ bytes: [UInt32], into events: inout [TerminalEvent]) {
+        guard case .character(let byte) = raw else { return }
+        state = bytes.count < 2 ? .oldMouse(bytes + [byte]) : .ground
+        guard bytes.count == 2, (bytes + [byte]).allSatisfy({ $0 >= 32 }) else { return }
+        let text: String = (bytes + [byte]).map { String($0 - 32) }.joined(separator: ";")
+        if let event = Self.mouseEvent(Array(text.utf8), isRelease: false) { events.append(.mouse(event)) }
     }
 
     /// "button;x;y" of an SGR report. Bits of button: 0-1 which, 2-4 modifiers, 5 motion, 6 wheel.

@@ -46,6 +46,18 @@ import Testing
         }
     }
 
+    /// A terminal without mode 1006 sends a column as one byte: 43 is `K`, 95 is DEL, and later ones are not UTF-8.
+    @Test func theClickOfAnOldTerminalIsNotAKey() async throws {
+        try await withPlayground(nodes: 1) { console, _ in
+            for column: UInt8 in [43, 95, 163, 200] {
+                for button: UInt8 in [1, 3] { console.terminal.send([27, 91, 77, 32 + button, 32 + column, 75]) }
+            }
+            try press("0", console, shows: "[0 Log]")
+            try press("1", console, shows: "[1 Overview]")
+            #expect(!console.terminal.screen.text.contains("killed"), "\(console.terminal.screen.text)")
+        }
+    }
+
     @Test func aPlaygroundShowsAProgramsWriteAndLeavesNothingBehind() async throws {
         try await withPlayground(nodes: 3) { console, client in
             #expect(console.dataDirectories.count == 1)

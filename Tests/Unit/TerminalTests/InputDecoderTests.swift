@@ -44,7 +44,9 @@ private func key(_ kind: Int, _ modifiers: Int = 0) -> InputDecoder.Raw { .key(U
     @Test func escapeWithACharacterInOneReadIsAlt() {
         #expect(decode([.character(27)] + text("j")) == [.key(KeyPress(.character("j"), .alt))])
         #expect(decode([.character(27), key(QD_KEY_UP)]) == [.key(KeyPress(.up, .alt))])
-        #expect(decode([.character(27)] + text("[")) == [.key(KeyPress(.character("["), .alt))])
+        // It may also begin a report, so it waits for the next input.
+        let bracket = TerminalEvent.key(KeyPress(.character("["), .alt))
+        #expect(decode([.character(27)] + text("["), text("j")) == [bracket, .key(KeyPress("j"))])
     }
 
     @Test func unknownSequencesLeaveNoGarbage() {
@@ -85,6 +87,30 @@ private func key(_ kind: Int, _ modifiers: Int = 0) -> InputDecoder.Raw { .key(U
     @Test(arguments: ["35;1;1M", "0;0;1M", "0;1M", "0;1;1;1M", "0;;1M", "0;99999999;1M", "66;1;1M", "x"])
     func meaninglessMouseReportsAreDropped(_ bad: String) {
         #expect(decode([report(QD_REPORT_MOUSE)] + text(bad) + text("k")) == [.key(KeyPress("k"))])
+    }
+
+    /// ncurses has not recognized them, since a slow link has split them.
+    @Test(arguments: ["\u{1b}[<0;43;5M", "\u{1b}[M K%"]) func noSplitOfAMouseReportIsAKey(_ report: String) {
+        let all = text(report)
+        let click = TerminalEvent.mouse(MouseEvent(kind: .leftPress, position: Position(column: 42, row: 4)))
+        for cuts in 0..<1 << (all.count - 1) {
+            var decoder = InputDecoder()
+            var events: [TerminalEvent] = []
+            for (place, raw) in all.enumerated() {
+                decoder.feed(raw, into: &events)
+                if cuts >> place & 1 == 1 { decoder.feed(.pause, into: &events) }
+            }
+            decoder.feed(text("x"), into: &events)
+            // A lone Escape cannot wait.
+            #expect(
+                events == (cuts & 1 == 1 ? [.key(KeyPress(.escape))] : []) + [click, .key(KeyPress("x"))], "\(cuts)")
+        }
+    }
+
+    @Test func aBracketAfterEscapeIsStillAKey() {
+        #expect(
+            decode([.character(27)], text("["), text("j")) == [.key(KeyPress(.escape))]
+                + "[j".map { .key(KeyPress($0)) })
     }
 
     @Test func pasteIsOneEventAndRunsNoKeys() {

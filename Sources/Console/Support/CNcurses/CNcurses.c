@@ -153,6 +153,7 @@ static void define_keys(void) {
     }
     define("\033OX", '=');
     define("\033[<", QD_REPORT_MOUSE);
+    define("\033[M", QD_REPORT_OLD_MOUSE);
     define("\033[200~", QD_REPORT_PASTE_BEGIN);
     define("\033[201~", QD_REPORT_PASTE_END);
     define("\033[I", QD_REPORT_FOCUS_IN);
@@ -194,6 +195,13 @@ int qd_next_input(uint32_t *value) {
     case KEY_CODE_YES: *value = translate(c); return QD_INPUT_KEY;
     default: return QD_INPUT_NONE;
     }
+}
+
+int qd_next_byte(uint32_t *value) {
+    int byte = screen && !suspended ? wgetch(key_pad) : ERR;
+    if (byte == ERR) return QD_INPUT_NONE;
+    *value = byte == KEY_BACKSPACE || byte == KEY_DC ? 127 : (uint32_t)byte;
+    return QD_INPUT_CHARACTER;
 }
 
 // MARK: Opening and closing

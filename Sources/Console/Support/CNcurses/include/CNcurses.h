@@ -92,9 +92,12 @@ enum {
     QD_REPORT_MOUSE = 0x2000,  ///< then "b;x;yM" or "b;x;ym"
     QD_REPORT_PASTE_BEGIN, QD_REPORT_PASTE_END, QD_REPORT_FOCUS_IN, QD_REPORT_FOCUS_OUT,
     QD_REPORT_PRIVATE,         ///< "\e[?" of an answer; then "mode;value$y" and the like
+    QD_REPORT_OLD_MOUSE,       ///< then three bytes, from a terminal without mode 1006
 };
 /// The next key that has arrived, without waiting (except `escape_delay_ms` after a lone Escape).
 int qd_next_input(uint32_t *value);
+/// The same for one byte that is not text.
+int qd_next_byte(uint32_t *value);
 
 // MARK: Replies
 
