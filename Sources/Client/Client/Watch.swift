@@ -18,8 +18,11 @@ public struct WatchQuery: Hashable, Sendable {
     public var skipsDeletes = false
     /// Report from time to time how far the server has got, also without changes.
     public var wantsProgress = false
-    /// Report a member that takes the watch below a revision that was seen: see `WatchBatch.isMemberBehind`.
+    /// Report a member that takes the watch below a revision that was seen: see `WatchBatch.isMemberBehind`. The
+    /// watch then continues after a restore, and the reader decides.
     public var reportsMemberBehind = false
+    /// Wait for a revision that the cluster does not have, as etcd's own client does.
+    package var waitsForFuture = false
     /// Report when no member has the watch for a while, and when one has it again.
     var reportsConnection = false
     /// Report each time that a member takes the watch: see `WatchBatch.isAccepted`.
@@ -81,8 +84,9 @@ public struct WatchBatch: Hashable, Sendable {
 /// The changes of a range of keys, each exactly once and in order, for as long as somebody reads.
 ///
 /// Survives broken connections and failing members: it goes on elsewhere after the last revision seen. It ends with
-/// `EtcdError.compacted` when the revisions it needs are gone, with `.watchCanceled` or `.service` when the server refuses
-/// it, and without error after `cancel`. A slow reader makes the server wait. One reader at a time.
+/// `EtcdError.compacted` when the revisions it needs are gone, also after a restore that has taken the revision back.
+/// It ends with `.watchCanceled` or `.service` when the server refuses it, and without error after `cancel`. A slow
+/// reader makes the server wait. One reader at a time.
 public struct WatchStream: AsyncSequence, Sendable {
     /// What one message of the server brought.
     public typealias Element = WatchBatch
@@ -364,7 +368,10 @@ final class Watcher: StreamSource, @unchecked Sendable {
         setMayBeBehind(cursor.resume <= answer.header.revision)
         outage?.cancel()
         outage = nil
-        if query.reportsMemberBehind, answer.header.revision != .zero, answer.header.revision < cursor.reported {
+        let isBehind: Bool = answer.header.revision != .zero && answer.header.revision < cursor.reported
+        // Readers that learn of each acceptance compare the histories themselves.
+        if isBehind, !query.reportsMemberBehind, !query.reportsAcceptance, !query.waitsForFuture { endIfRestored() }
+        if isBehind, query.reportsMemberBehind {
             let news = WatchBatch(header: answer.header, events: [], nextRevision: cursor.resume, isMemberBehind: true)
             push(news, bytes: 0)
         }
@@ -373,6 +380,29 @@ final class Watcher: StreamSource, @unchecked Sendable {
         }
         if isOutageReported { report(isConnected: true) }
         started.succeed(answer.header.revision)
+    }
+
+    /// A member that lags catches up, but a restored cluster uses its revisions again, and the watch would miss those
+    /// changes. A linearizable read shows which it is.
+    private func endIfRestored() {
+        guard let call else { return }
+        let (reported, bound) = (cursor.reported, NIOLoopBound(call, eventLoop: core.loop))
+        var writer = ByteWriter(capacity: 64)
+        let first: Key = query.range.start.bytes.isEmpty ? Key([0]) : query.range.start
+        RangeQuery(.single(first), countOnly: true).encode(into: &writer)
+        UnaryCall(core: core, .range, writer.bytes, options).start { [self] result in
+            guard self.call === bound.value else { return }
+            let now: Revision? = try? result.get().withUnsafeBytes { raw in
+                var reader = ByteReader(raw)
+                return try RangeResult.decode(&reader).header.revision
+            }
+            if let now { return now < reported ? fail(.compacted(now)) : () }
+            // The next member that takes the watch is checked again.
+            self.call = nil
+            bound.value.cancel()
+            failures += 1
+            tryAgain()
+        }
     }
 
     private func canceled(_ answer: WatchAnswer) {

@@ -112,6 +112,37 @@ import Testing
         }
     }
 
+    /// The second member that takes the watch is at revision 7. Only a linearizable read shows why.
+    @Test(arguments: [false, true])
+    func aPlainWatchEndsAfterARestoreButNotAtASlowMember(isRestored: Bool) async throws {
+        let (watches, now) = (NIOLockedValueBox(0), range([], at: isRestored ? 7 : 71))
+        let server = ScriptedServer()
+        server.onWatch = { connection, stream, _, _ in
+            let isFirst = watches.withLockedValue { count in
+                count += 1
+                return count == 1
+            }
+            connection.send(stream, watchCreated(isFirst ? 69 : 7))
+            guard isFirst || !isRestored else { return }
+            connection.send(stream, watchEvents([putEvent("c/a", isFirst ? 70 : 71)], at: isFirst ? 70 : 71))
+        }
+        server.unary[.range] = { connection, stream, _, _ in connection.respond(stream, now) }
+        try await server.start()
+        let client = try EtcdClient(configuration: quick(server.endpoint))
+        try await within(.seconds(30)) {
+            var iterator = client.watch(prefix: "c/").makeAsyncIterator()
+            #expect(try await iterator.next()?.events.count == 1)
+            try await server.perform { for connection in $0.connections { connection.close() } }
+            do {
+                #expect(try await iterator.next()?.events.first?.kv.modRevision == Revision(71) && !isRestored)
+            } catch EtcdError.compacted(let revision) {
+                #expect(revision == Revision(7) && isRestored)
+            }
+        }
+        await client.close()
+        try await server.stop()
+    }
+
     @Test(arguments: [false, true]) func theFirstReadWaitsForTheClusterOnlyIfAsked(waits: Bool) async throws {
         let answer = range([putEvent("c/a", 5, value: "1")], at: 7)
         let calls = NIOLockedValueBox(0)

@@ -111,7 +111,7 @@ import Testing
         try await run({ server in
             server.onWatch = { connection, stream, request, number in
                 requests.withLockedValue { $0.append(request) }
-                connection.send(stream, watchCreated(20))
+                connection.send(stream, watchCreated(number == 1 ? 20 : 900))
                 if number == 1 {
                     // By itself, with the watch's own ID: in order with the events on every release.
                     connection.send(stream, watchEvents([], at: 900))

@@ -70,7 +70,7 @@ import Testing
         try await run({ server in
             server.onWatch = { connection, stream, request, number in
                 starts.withLockedValue { $0.append(request.startRevision) }
-                connection.send(stream, watchCreated(5))
+                connection.send(stream, watchCreated(number == 1 ? 5 : 99))
                 if number == 1 {
                     connection.send(stream, watchEvents([], at: 99))
                     connection.close()

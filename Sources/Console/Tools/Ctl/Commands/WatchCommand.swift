@@ -50,7 +50,10 @@ enum WatchCommand {
             let isPrefix = flags.bool("prefix")
             if keys.count == 2, isPrefix { throw Failure(.badArguments, "`range_end` and `--prefix` are mutually exclusive") }
             let range: KeyRange = isPrefix ? .prefix(Key(keys[0])) : KeyRange(key: keys[0], rangeEnd: keys.count == 2 ? keys[1] : [])
-            return WatchQuery(range, startRevision: Revision(max(0, flags.int("rev"))), wantsPrevious: flags.bool("prev-kv"), wantsProgress: flags.bool("progress-notify"))
+            var query = WatchQuery(range, startRevision: Revision(max(0, flags.int("rev"))))
+            (query.wantsPrevious, query.wantsProgress) = (flags.bool("prev-kv"), flags.bool("progress-notify"))
+            query.waitsForFuture = true
+            return query
         }
     }
 
