@@ -115,7 +115,7 @@ extension Integration {
         @Test func bothAnswerTheSame() async throws {
             let script = Self.keys + Self.badJSON + Self.leasesAndWatches + Self.administration + Self.routing
             #expect(script.count > 250)
-            try await expectSameOnBoth { subject in
+            try await expectSameOnBoth(ownFlags: ["--cors=*"]) { subject in
                 var transcript = Transcript()
                 for request in script {
                     let answer = try await HTTPExchange.run(request.text, port: subject.port, lines: request.lines)

@@ -102,7 +102,8 @@ extension Integration.HTTPOverTLSTests {
         let watches = Script.leasesAndWatches.filter { $0.lines != nil }
         #expect(script.count > 240 && watches.count == 5)
         var answers: [[[String]]] = [], streams: [[[String]]] = []
-        try await withBoth(["--cert-file", pair.certificate, "--key-file", pair.key], scratch) { server, name in
+        try await withBoth(["--cert-file", pair.certificate, "--key-file", pair.key, "--cors=*"], scratch) {
+            server, name in
             let curl = Curl(base: server.url, flags: ["cacert = \"\(authority.file)\"", "http2"], scratch: scratch)
             try await waitUntilItAnswers(curl)
             #expect(try await curl.run([Request(method: "GET", path: "/version")])[0].body.contains("etcdcluster"))

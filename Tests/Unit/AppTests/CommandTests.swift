@@ -87,7 +87,9 @@ import Testing
 
     @Test func httpIsForWhomTheFlagsSay() throws {
         let standard = try options([])
-        #expect(standard.node.http == HTTPAccess() && standard.node.http.origins == ["*"] && standard.node.http.hosts == ["*"] && standard.node.http.servesGateway && standard.node.listenClientHTTPURLs == [])
+        #expect(standard.node.http == HTTPAccess() && standard.node.http.origins == [])
+        #expect(standard.node.http.hosts == ["*"] && standard.node.http.servesGateway)
+        #expect(standard.node.listenClientHTTPURLs == [])
         let flags = try options(["--cors", "http://a.example, https://b:8080", "--host-whitelist=a,,b", "--enable-grpc-gateway=false",
                                  "--listen-client-http-urls", "http://127.0.0.1:1,https://127.0.0.1:2"])
         #expect(flags.node.http.origins == ["http://a.example", "https://b:8080"] && flags.node.http.hosts == ["a", "", "b"] && !flags.node.http.servesGateway)

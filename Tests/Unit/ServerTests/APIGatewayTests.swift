@@ -58,7 +58,7 @@ import Testing
             let put = try await post(bed, "/v3/kv/put", #"{"key":"Zm9v","value":"YmFy"}"#)
             #expect(put.status == "200 OK")
             #expect(put.headers["content-type"] == "application/json" && put.headers["grpc-metadata-content-type"] == "application/grpc")
-            #expect(put.headers["access-control-allow-origin"] == "*" && put.headers["date"] != nil)
+            #expect(put.headers["access-control-allow-origin"] == nil && put.headers["date"] != nil)
             #expect(put.body == "{\(Self.header)2\",\"raft_term\":\"7\"}}")
             let range = try await post(bed, "/v3beta/kv/range", #"{"key":"Zm9v"}"#)
             #expect(range.body == "{\(Self.header)2\",\"raft_term\":\"7\"},"

@@ -22,7 +22,7 @@ import Testing
             #expect(answer.status == "HTTP/1.1 200 OK")
             #expect(answer.body == "{\"etcdserver\":\"3.5.33\",\"etcdcluster\":\"3.5.0\"}")
             #expect(answer.head.contains("Content-Type: application/json"))
-            #expect(answer.head.contains("Access-Control-Allow-Origin: *"))
+            #expect(!answer.head.contains("Access-Control-Allow-Origin"))
         }
     }
 

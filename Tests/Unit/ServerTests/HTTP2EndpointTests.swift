@@ -63,7 +63,8 @@ import Testing
             let version = try await client.run("GET", "/version")
             #expect(version.status == "200" && version.body == "{\"etcdserver\":\"3.5.33\",\"etcdcluster\":\"3.5.0\"}" && version.resetCode == 0)
             #expect(version.fields["content-type"] == "application/json" && version.fields["content-length"] == "45")
-            #expect(version.fields["access-control-allow-origin"] == "*" && version.fields["date"] != nil && version.fields["connection"] == nil)
+            #expect(version.fields["access-control-allow-origin"] == nil && version.fields["date"] != nil)
+            #expect(version.fields["connection"] == nil)
             #expect(try await client.run("GET", "/health").body == #"{"health":"true","reason":""}"#)
             #expect(try await client.run("GET", "/readyz?verbose").body.hasSuffix("[+]non_learner ok\nok\n"))
             let put = try await client.run("POST", "/v3/kv/put", body: Self.put)
@@ -335,13 +336,13 @@ import Testing
         }
     }
 
-    @Test func whoIsListedMayAndAnEmptyListIsEverybody() {
+    @Test func emptyListsAdmitEveryHostAndNoOrigin() {
         var access = HTTPAccess()
-        #expect(access.allows(host: "x") && access.allowedOrigin("http://x") == "*" && access.allowedOrigin("") == "*")
+        #expect(access.allows(host: "x") && access.allowedOrigin("http://x") == nil && access.allowedOrigin("") == nil)
         (access.hosts, access.origins) = (["a", ""], ["http://a"])
         #expect(access.allows(host: "a") && access.allows(host: "") && !access.allows(host: "A") && !access.allows(host: "b"))
         #expect(access.allowedOrigin("http://a") == "http://a" && access.allowedOrigin("http://A") == nil && access.allowedOrigin("") == nil)
-        (access.hosts, access.origins) = ([], [])
+        (access.hosts, access.origins) = ([], ["*"])
         #expect(access.allows(host: "b") && access.allowedOrigin("http://b") == "*")
     }
 

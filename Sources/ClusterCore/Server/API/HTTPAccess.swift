@@ -1,7 +1,9 @@
+import NIOCore
+
 /// Who may use the HTTP endpoints of a client port, and whether the JSON gateway is among them. (etcd-http.md §1)
 public struct HTTPAccess: Hashable, Sendable {
-    /// Origins whose scripts may read answers; `*`: all. (`--cors`)
-    public var origins: Set<String> = ["*"]
+    /// The origins of the web pages that may send requests; `*`: all. (`--cors`)
+    public var origins: Set<String> = []
     /// Host names by which this server may be called without TLS; `*`: any. (`--host-whitelist`)
     public var hosts: Set<String> = ["*"]
     /// (`--enable-grpc-gateway`)
@@ -11,9 +13,23 @@ public struct HTTPAccess: Hashable, Sendable {
 
     /// What CORS answers to an origin; nil: nothing, and the browser keeps the answer from the script.
     func allowedOrigin(_ origin: String) -> String? {
-        if origins.isEmpty || origins.contains("*") { return "*" }
+        if origins.contains("*") { return "*" }
         return origins.contains(origin) ? origin : nil
     }
+
+    /// Whether a request with this `Origin` header is served. A browser sends a page's plain POST and opens its
+    /// WebSocket without asking first, so it is not enough to keep the response from the page.
+    package func allows(origin: String, authority: String, isSecure: Bool) -> Bool {
+        if allowedOrigin(origin) != nil { return true }
+        // WebSocket libraries name the server itself, which has no pages. A page can do the same only under a name that
+        // its author has pointed at this server.
+        let name: String = Self.hostname(authority)
+        let isAddress: Bool = (try? SocketAddress(ipAddress: name, port: 0)) != nil
+        return ["http://" + authority, "https://" + authority].contains(origin)
+            && (isSecure || isAddress || name == "localhost" || hosts.contains(name) && name != "*")
+    }
+
+    package static let refusalOfPage: String = "this request comes from a web page whose origin is not in --cors\n"
 
     func allows(host: String) -> Bool { hosts.isEmpty || hosts.contains("*") || hosts.contains(host) }
 

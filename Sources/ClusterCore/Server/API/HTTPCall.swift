@@ -121,13 +121,19 @@ final class HTTPCall {
 
     private static func refusal(of head: HTTPRequestHead, _ target: HTTPTarget, isSecure: Bool, identity: ClientIdentity?,
                                 _ loop: ClientLoop) -> (HTTPResponseStatus, String)? {
+        let authority: String = target.authority ?? head.headers.first(name: "Host") ?? ""
         // By TLS the client knows whom it reached, whatever a name resolves to.
         if !isSecure {
-            let host = HTTPAccess.hostname(target.authority ?? head.headers.first(name: "Host") ?? "")
+            let host = HTTPAccess.hostname(authority)
             guard loop.access.allows(host: host) else {
                 loop.rejections?.note("rejecting HTTP request to prevent DNS rebinding attacks", remote: nil, "the host \"\(host)\" is not in --host-whitelist")
                 return (.misdirectedRequest, HTTPAccess.refusal(of: host))
             }
+        }
+        for origin in head.headers["Origin"]
+        where !loop.access.allows(origin: origin, authority: authority, isSecure: isSecure) {
+            loop.rejections?.note("rejecting HTTP request of a web page", remote: nil, "its origin is not in --cors")
+            return (.forbidden, HTTPAccess.refusalOfPage)
         }
         // etcd's gateway would act with the server's own certificate, so it refuses clients that may count on theirs. (§2.5)
         guard let identity, !identity.commonName.bytes.isEmpty, loop.access.servesGateway,

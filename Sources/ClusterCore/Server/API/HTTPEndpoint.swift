@@ -1,4 +1,4 @@
-/// The HTTP paths that a node serves itself. Those of the JSON gateway become gRPC calls: see `MethodID.firstStage`.
+/// The HTTP paths that a node serves itself. Those of the JSON gateway become gRPC calls: see `StartStage`.
 enum HTTPEndpoint: CaseIterable {
     case metrics
     /// `/health`, with a linearizable read.

@@ -28,7 +28,7 @@ enum OwnedFlag {
         case .address: "it has --base-port, --listen and --advertise"
         case .log: "it reads the nodes' logs"
         case .tls: "it has --tls"
-        case .failover: "it has its own --fail-like-etcd"
+        case .failover: "it fails as etcd does, unless you give --fast-failover"
         case .other: "only for quarterdeck serve"
         }
     }
