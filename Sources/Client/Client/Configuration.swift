@@ -95,7 +95,7 @@ public struct ClientConfiguration: Sendable {
     package var route: (any ConnectionRoute)?
     /// Gets the connections to loopback ports that are unused in this container. nil: no connection is passed on.
     package var containerHost: ContainerHost? = ContainerHost.ofProcess
-    /// A Quarterdeck node that is not ready responds from its old state, if it can check the login.
+    /// A Quarterdeck node that is not ready shows its status and its members, if it can check the login.
     /// For tools that show and repair members.
     package var acceptsOldState = false
     /// Calls that name an endpoint get connections of their own, so that probes do not queue behind values.

@@ -9,7 +9,7 @@ public struct RequestHead: Sendable {
     public var method: UInt16 = 0
     /// `hasleader: true`: fail at once when the member knows no leader.
     public var requiresLeader = false
-    /// `quarterdeck-old-state: true`: a member that is not ready may respond from its old state.
+    /// `quarterdeck-old-state: true`: a member that is not ready may show its status and its members.
     package var acceptsOldState = false
     /// `grpcgateway-accept` is present: forwarded by the JSON gateway.
     public var isFromGateway = false

@@ -46,7 +46,7 @@ extension ReplicaStatus {
 
     package static func isAuthEnabled(inRightsVersion version: UInt64) -> Bool { version & 1 == 1 }
 
-    fileprivate static func rightsVersion(_ revision: UInt64, isEnabled: Bool) -> UInt64 {
+    package static func rightsVersion(_ revision: UInt64, isEnabled: Bool) -> UInt64 {
         revision << 1 | (isEnabled ? 1 : 0)
     }
 }

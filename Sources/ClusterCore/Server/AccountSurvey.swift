@@ -31,10 +31,7 @@ struct AccountSurvey {
     private func stage(of replica: Replica) -> StartStage {
         guard !replica.isReady else { return .ready }
         guard awaited.isEmpty else { return .starting }
-        guard canCheckLogins(replica) else { return .withoutAccounts }
-        guard !replica.isJoining, replica.progress.last > .zero else { return .empty }
-        if replica.refusesForLackOfLeader { return .leaderless }
-        return replica.applied.index > .zero ? .behind : .empty
+        return canCheckLogins(replica) ? .behind : .withoutAccounts
     }
 
     private func canCheckLogins(_ replica: Replica) -> Bool {

@@ -2,43 +2,22 @@ import QuarterdeckWire
 
 /// How far a member has come since its start. Every client is served at `ready`.
 ///
-/// The earlier stages are for callers that ask for an old state, such as the console when it repairs a cluster without
-/// a quorum. They log in as every caller does.
+/// Before that, a member serves no keys and no snapshot, as in etcd. It shows its own progress to callers that ask for
+/// an old state, such as the console of a cluster without a quorum. They log in as every caller does.
 enum StartStage: Comparable, Sendable {
     /// It waits for its peers to report the version of their accounts.
     case starting
     /// Its accounts may be older than the cluster's, so it cannot check a login.
     case withoutAccounts
-    /// It can check a login, but its store has nothing of the cluster, or not yet its own admission.
-    case empty
-    /// It has an earlier state of the cluster.
+    /// It can check a login.
     case behind
-    /// It has been part of the cluster, and has not found a leader for three election timeouts.
-    case leaderless
     /// See `Replica.isReady`.
     case ready
 }
 
 extension MethodID {
-    /// The first stage at which a caller that asks for an old state is served. Until then the call is held.
-    var firstStage: StartStage {
-        switch self {
-        // These show the member's progress, and the members that it knows of.
-        case .status, .observeMember, .memberList: .empty
-        case .range, .rangeStream, .txn, .watch, .leaseLeases, .hash, .hashKV, .defragment: .behind
-        // A member that knows a leader will soon have a newer state.
-        case .snapshot: .leaderless
-        // These need a quorum, and a member that has one becomes ready.
-        case .put, .deleteRange, .compact, .leaseGrant, .leaseRevoke, .leaseKeepAlive, .leaseTimeToLive, .memberAdd,
-            .memberRemove, .memberUpdate, .memberPromote, .alarm, .moveLeader, .downgrade, .authEnable, .authDisable,
-            .authStatus, .authenticate, .userAdd, .userGet, .userList, .userDelete, .userChangePassword,
-            .userGrantRole, .userRevokeRole, .roleAdd, .roleGet, .roleList, .roleDelete, .roleGrantPermission,
-            .roleRevokePermission, .lock, .unlock, .campaign, .proclaim, .leader, .observe, .resign:
-            .ready
-        // SERVING would bring clients to this member.
-        case .healthCheck, .healthList, .healthWatch: .ready
-        }
-    }
+    /// Whether the call shows only the member's progress, or the members that it knows of.
+    var showsProgress: Bool { self == .status || self == .observeMember || self == .memberList }
 }
 
 /// The progress of a member that is starting. The client loops get it before any response of the same turn.

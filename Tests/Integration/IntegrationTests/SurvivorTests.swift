@@ -12,7 +12,7 @@ extension Integration {
 }
 
 extension Integration.SurvivorTests {
-    @Test func itSavesItsOldStateAndIsReadyOnlyWithAQuorum() async throws {
+    @Test func itGivesNoSnapshotAndIsReadyOnlyWithAQuorum() async throws {
         try await withServers(3) { cluster in
             let survivor = cluster.nodes[0]
             try await cluster.client.put("key", "value")
@@ -27,9 +27,8 @@ extension Integration.SurvivorTests {
             for (name, prefix) in [("own.db", []), ("ctl.db", ["ctl"])] {
                 let file = cluster.scratch.file(name)
                 let saved = try await cluster.scratch.runQuarterdeck(prefix + ["snapshot", "save", file] + endpoint)
-                #expect(saved.0 == 0, "\(saved.1.errors)")
-                let status = try await cluster.scratch.runQuarterdeck(["ctl", "snapshot", "status", file, "-w", "json"])
-                #expect(status.1.output.contains(#""revision":2,"#), "\(status.1.output)\(status.1.errors)")
+                #expect(saved.0 != 0 && saved.1.errors.contains("snapshot rescue"), "\(saved.1.errors)")
+                #expect(access(file, F_OK) != 0)
             }
             let ready = "ready to serve client requests"
             #expect(!survivor.log.contains(ready))

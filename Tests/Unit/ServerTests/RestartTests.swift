@@ -36,17 +36,23 @@ import Testing
         }
     }
 
-    @Test func theConsoleAndASnapshotGetTheOldState() async throws {
+    @Test func theConsoleGetsItsProgressAndNobodyItsKeys() async throws {
         try await afterRestartWithoutQuorum { bed, id in
             let client = try await bed.client(id)
             let old = [MetadataField("quarterdeck-old-state", "true")]
-            #expect(await client.call(.status, metadata: old, timeout: .seconds(30)).status.code == .ok)
+            for method in [MethodID.status, .memberList] {
+                #expect(await client.call(method, metadata: old, timeout: .seconds(30)).status.code == .ok)
+            }
             let read = rangeRequest("key", serializable: true)
-            #expect(await client.call(.range, read, metadata: old, timeout: .seconds(30)).status.code == .ok)
-            let snapshot = await client.call(.snapshot, metadata: old, timeout: .seconds(30))
-            #expect(snapshot.status.code == .ok && !snapshot.messages.isEmpty)
-            let unasked = await client.call(.snapshot, timeout: .seconds(30))
-            #expect(unasked.messages.isEmpty && unasked.status.message.contains("quarterdeck snapshot save"))
+            for method in [MethodID.range, .rangeStream, .txn, .leaseLeases, .hash, .hashKV, .defragment] {
+                let request = [.range, .rangeStream].contains(method) ? read : []
+                let result = await client.call(method, request, metadata: old, timeout: .seconds(30))
+                #expect(result.messages.isEmpty && result.status.message == "etcdserver: no leader", "\(method)")
+            }
+            for metadata in [old, []] {
+                let snapshot = await client.call(.snapshot, metadata: metadata, timeout: .seconds(30))
+                #expect(snapshot.messages.isEmpty && snapshot.status.message.contains("quarterdeck snapshot rescue"))
+            }
         }
     }
 

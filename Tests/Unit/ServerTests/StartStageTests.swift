@@ -160,7 +160,6 @@ import Testing
             }
 
             bed.cluster.obey(FaultPlan())
-            // The read that accepts an old state is released with the member's admission, which follows the key.
             for read in reads { #expect(Fields(try #require(await read.next())).message(2)?.text(5) == "v") }
             #expect(Fields(try #require(await watch.next())).message(1)?.number(3) == 2, "it begins after the key")
             for path in failing { #expect(try await httpStatus(path, at: joiner, in: bed) == 200, "\(path)") }
@@ -176,7 +175,7 @@ import Testing
             try await bed.wait("three election timeouts") { bed.status(leader)?.isLeaderless == true }
             #expect(bed.status(leader)?.isAuthEnabled == false)
             let client = try await bed.client(leader)
-            await expectHeld(.range, on: client, Self.oldState)
+            #expect(await outcome(of: start(.range, on: client, Self.oldState), .range) == "etcdserver: no leader")
             await expectNoLoginCheck(.status, on: client)
             #expect(await outcome(of: start(.snapshot, on: client, Self.oldState), .snapshot).contains("rescue"))
             let needsLeader = [MetadataField("hasleader", "true")]
@@ -184,8 +183,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [MethodID.watch, .observeMember])
-    func aStreamOnAnOldStateEndsWhenTheMemberLearnsOfALogin(method: MethodID) async throws {
+    @Test func aStreamOnAnOldStateEndsWhenTheMemberLearnsOfALogin() async throws {
+        let method = MethodID.observeMember
         try await FaultTestBed.run { bed in
             let leader = try await bed.leader()
             let late = bed.followers(of: leader)[0]
@@ -260,7 +259,7 @@ import Testing
         try await FaultTestBed.run { bed in
             _ = try await bed.leader()
             let joiner = try await addIsolatedMember(to: bed)
-            try await bed.wait("its peers' reports") { try await stage(of: joiner, in: bed) == .empty }
+            try await bed.wait("its peers' reports") { try await stage(of: joiner, in: bed) == .behind }
             let client = try await bed.client(joiner)
             let calls = [MethodID.put, .watch].map { start($0, on: client) }
             await expectHeld(.range, on: client)

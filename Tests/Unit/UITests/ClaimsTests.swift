@@ -117,9 +117,8 @@ import Testing
         Sample.loseMajority(&session)
         session.type("16\n")
         let guide = try #require(session.model.overlay as? Guide)
-        let line =
-            "ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=me.pem ETCDCTL_KEY=me.key ETCDCTL_ENDPOINTS=https://127.0.0.1:42379 "
-        #expect(guide.commands.first == line + "etcdctl snapshot save backup.db")
+        #expect(guide.commands.first == "quarterdeck snapshot rescue DATA_DIR backup.db")
+        #expect(!guide.commands.contains { $0.contains("snapshot save") })
         #expect(session.model.selectedMember?.name == "n3")
         Sample.polled(&session) { state, _ in state = healthy }
         #expect(session.model.overlay == nil)

@@ -25,10 +25,15 @@ final class HeldCall {
 extension ClientLoop {
     private static let rightsChanged = ServiceError(
         .unavailable, "etcdserver: users or roles have changed while this member was away: open the stream again")
+    private static let noSnapshot = ServiceError(
+        .unavailable,
+        "etcdserver: this member has not caught up, and has no leader: "
+            + "start the other members, or stop this one and use `quarterdeck snapshot rescue`")
 
     @inline(__always)
     func mustHold(_ method: MethodID, _ head: RequestHead) -> Bool {
-        start.progress.stage != .ready && !(head.acceptsOldState && start.progress.stage >= method.firstStage)
+        start.progress.stage != .ready
+            && !(head.acceptsOldState && start.progress.stage == .behind && method.showsProgress)
     }
 
     func hold(_ call: HeldCall, _ method: MethodID, on stream: StreamID, of connection: GRPCConnection)
@@ -46,23 +51,20 @@ extension ClientLoop {
     private func refusal(ofHeld method: MethodID, _ head: RequestHead) -> ServiceError? {
         if head.requiresLeader, start.progress.isLeaderless { return .noLeader }
         // A console would mistake silence for a member that hangs.
-        if head.acceptsOldState, method.firstStage == .empty, start.progress.stage == .withoutAccounts {
+        if head.acceptsOldState, method.showsProgress, start.progress.stage == .withoutAccounts {
             return head.requiresLeader && port.published?.raft.leader == MemberID.none ? .noLeader : .cannotCheckLogin
         }
+        guard start.progress.isLeaderless else { return nil }
         // A call for a snapshot usually has no deadline, and an operator waits for it.
-        guard method == .snapshot, start.progress.isLeaderless else { return nil }
-        let remedy: String =
-            start.progress.stage == .leaderless
-            ? "`quarterdeck snapshot save` saves its old state"
-            : "start the other members, or stop this one and use `quarterdeck snapshot rescue`"
-        return ServiceError(.unavailable, "etcdserver: this member has not caught up, and has no leader: \(remedy)")
+        if method == .snapshot { return ClientLoop.noSnapshot }
+        return head.acceptsOldState && !method.showsProgress ? .noLeader : nil
     }
 
     func take(_ progress: StartProgress) {
         guard start.progress.stage != .ready else { return }
         let before: StartProgress = exchange(&start.progress, with: progress)
         let hasOtherRights: Bool = progress.rightsVersion != nil && progress.rightsVersion != before.rightsVersion
-        if progress.stage < .empty || hasOtherRights { endOldStreams() }
+        if progress.stage < .behind || hasOtherRights { endOldStreams() }
         refreshStatus(always: true)
         for token in exchange(&start.held, with: []) {
             guard let place = find(token.slot), case .held(let call) = work(place) else { continue }
@@ -80,7 +82,7 @@ extension ClientLoop {
     private func endOldStreams() {
         for place in calls.places {
             switch work(place) {
-            case .watch, .observe, .admission(.observe): fail(place, ClientLoop.rightsChanged)
+            case .observe, .admission(.observe): fail(place, ClientLoop.rightsChanged)
             default: break
             }
         }

@@ -444,7 +444,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
     private func tell(_ news: ObserverNews) {
         for place in observers {
             guard case .observe(let call) = calls[place].work else { continue }
-            if call.frames?.take(news, clients: clients) == false {
+            if call.frames?.take(news, clients: clients, isReady: start.progress.stage == .ready) == false {
                 fail(place, FrameStream.rightsChanged)
                 continue
             }

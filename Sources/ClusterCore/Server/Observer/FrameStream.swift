@@ -25,11 +25,12 @@ final class FrameStream {
         self.rightsVersion = rightsVersion
     }
 
+    /// - Parameter isReady: a member that is not ready shows no key, since it may have missed a change of the accounts.
     /// - Returns: false if the stream must end.
-    func take(_ news: ObserverNews, clients: ClientMonitor?) -> Bool {
+    func take(_ news: ObserverNews, clients: ClientMonitor?, isReady: Bool) -> Bool {
         guard var frame = news.frame else { return true }
         guard news.rightsVersion == rightsVersion else { return false }
-        if hasKeys {
+        if hasKeys, isReady {
             clients?.nameWaiters(in: &frame)
         } else {
             for place in frame.entries.indices { frame.entries[place].key = "" }

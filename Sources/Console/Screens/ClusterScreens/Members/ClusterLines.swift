@@ -149,8 +149,8 @@ struct ClusterLines {
             "--name", EtcdctlText.word(name), "--data-dir", EtcdctlText.word(name + ".restored"),
             "--initial-advertise-peer-urls", EtcdctlText.word(urls.joined(separator: ",")),
             "--initial-cluster", EtcdctlText.word(members.joined(separator: ",")),
-            "--initial-cluster-token restored --bump-revision 1000000000 --mark-compacted",
+            "--initial-cluster-token restored",
         ]
-        return words.joined(separator: " ")
+        return (words + (isOwn ? [] : RevisionBump.flags())).joined(separator: " ")
     }
 }

@@ -137,16 +137,11 @@ extension Guide {
             let names = Format.list(silent.map(\.name))
             parts.append(.text("\(names) may be unreachable but still running. Check the machines first."))
         }
-        if let save = survivor.flatMap(lines.snapshot) {
-            parts += [.text("\(warning) First save a snapshot (b):"), .command(save), .text("Stop \(name).")]
-        } else {
-            parts += [
-                .text(warning),
-                .text("\(survivor == nil ? "A start" : "A login") needs a quorum, so etcdctl cannot save a snapshot."),
-                .text("Stop \(name), and run this on its machine, with its data directory:"),
-                .command(advice.rescue(of: name)),
-            ]
-        }
+        parts += [
+            .text(warning),
+            .text("Without a quorum, only its files have its last writes. Stop \(name), and save them on its machine:"),
+            .command(advice.rescue(of: name)),
+        ]
         parts += [
             .text("Start it once with its usual flags and --force-new-cluster. It leads a cluster of one then."),
             .text("Start it again without that flag, and add the others here (A) with empty data directories."),

@@ -98,7 +98,7 @@ extension MembersScreen {
         switch problem.kind {
         case .down(let id), .cutOff(let id), .unreachable(let id), .nearlyFull(let id), .behind(let id), .notStarted(let id), .caughtUp(let id): return id
         case .check(_, let members): return members.first
-        // The snapshot of the guide is taken from the selected member.
+        // The guide continues with this member.
         case .noQuorum, .noLeader: return Guide.survivor(of: cluster, verdict)?.id
         case .noSpace, .corrupt, .otherAlarm:
             let kind = problem.kind == .noSpace ? "NOSPACE" : problem.kind == .corrupt ? "CORRUPT" : nil

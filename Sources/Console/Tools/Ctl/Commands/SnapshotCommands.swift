@@ -14,7 +14,7 @@ enum SnapshotCommands {
         use: "save <filename>", short: "Stores an etcd node backend snapshot to a given file", handlesSignals: true,
         run: { invocation in
             guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "snapshot save expects one argument") }
-            let path = invocation.text(0), session = try await invocation.connect(acceptsOldState: true)
+            let path = invocation.text(0), session = try await invocation.connect()
             // A name or a tunnel stands for a whole cluster.
             let isContext: Bool = session.settings.isSet("context") && !invocation.flags.isSet("endpoints")
             let isNamed: Bool = isContext || session.client.configuration.route != nil
@@ -25,7 +25,12 @@ enum SnapshotCommands {
             let timeout = session.settings.isSet("command-timeout") ? session.timeout : nil
             do {
                 if isNamed { try await session.client.requireOneCluster() }
-                let size = try await invocation.stopped.orEnd { try await SnapshotSave.run(session.client, to: path, replaces: true, timeout: timeout) { _, _ in } }
+                let size = try await invocation.stopped.orEnd {
+                    // As in etcdctl, a member without a leader sends what it has.
+                    try await SnapshotSave.run(
+                        session.client, to: path, replaces: true, timeout: timeout, needsQuorum: false
+                    ) { _, _ in }
+                }
                 // Nothing is left of what had come.
                 if size == nil { throw Failure(.interrupted, "context canceled") }
             } catch let failure as CommandFailure { throw Failure(.interrupted, failure.description) }
