@@ -37,6 +37,8 @@ public struct RestoredTables {
     /// The revision goes up, and all that was before counts as compacted.
     /// - Returns: false when there is no such revision.
     public mutating func bumpRevision(by amount: UInt64, into batch: inout BackendBatch) -> Bool {
+        // A compaction may have removed the record of the newest revision, such as that of an earlier restore.
+        for (_, mark) in marks { revision = max(revision, mark.withUnsafeBytes(Table.mainRevision) ?? 0) }
         guard let amount = Int64(exactly: amount), !revision.addingReportingOverflow(amount).overflow else { return false }
         revision += amount
         let mark = Table.revisionKey(main: revision)

@@ -45,8 +45,9 @@ extension Simulation {
         _ old: ReplicaState, _ reader: any BackendReader, _ new: ReplicaState, _ restored: any BackendReader, bump: Int64
     ) throws -> String? {
         let (before, after) = (old.store.snapshot(), new.store.snapshot())
-        // etcd adds the bump to the revision of the last change. A store at revision 1 has no change, and counts as 0.
-        let expected = bump > 0 && before.revision.rawValue == 1 ? bump : before.revision.rawValue + bump
+        // The bump is added to the revision of the last change or compaction. A store without either counts as 0.
+        let isUntouched: Bool = before.revision.rawValue == 1 && before.compactRevision.rawValue < 1
+        let expected = bump > 0 && isUntouched ? bump : before.revision.rawValue + bump
         guard after.revision.rawValue == expected else {
             return "revision \(after.revision.rawValue), it was \(before.revision.rawValue)"
         }

@@ -37,7 +37,9 @@ class Server(Member):
 
     def restore(self, file: Path, *extra: str) -> bool:
         """Builds the data directory from a snapshot."""
-        command = [*LIMITED, self.engine.tool, "snapshot", "restore", file, *self.identity_flags(), *extra]
+        # The model has the file's history, so no tool may raise the revision.
+        tool = [self.engine.tool] if self.engine.is_etcd else [self.engine.tool, "utl"]
+        command = [*LIMITED, *tool, "snapshot", "restore", file, *self.identity_flags(), *extra]
         with self.log.open("wb") as log:
             try:
                 run = subprocess.run(command, stdout=log, stderr=log, env=ENVIRONMENT, timeout=SETUP_SECONDS)

@@ -26,7 +26,8 @@ class Programs:
         return [self.etcd] if engine == "etcd" else [self.quarterdeck, "serve"]
 
     def restore(self, engine: str) -> list[str]:
-        return [self.etcd_tool if engine == "etcd" else self.quarterdeck, "snapshot", "restore"]
+        """Both engines keep the revision, as etcdutl does by default."""
+        return [*([self.etcd_tool] if engine == "etcd" else [self.quarterdeck, "utl"]), "snapshot", "restore"]
 
 
 def find_programs(quarterdeck: str | None, etcd: str | None) -> Programs:

@@ -303,23 +303,36 @@ extension Integration.ApplyTests {
             try await Etcdctl([endpoint], scratch)("put", "/app/greeting", "hello")
             try await Etcdctl([endpoint], scratch)("snapshot", "save", place.scratch.file("backup.db"))
         }
-        try place.write(
-            """
+        let program = isEtcd ? "program: " + (try EtcdRelease.v3_5.server()) : "quota: 3GB"
+        var file = """
             members: 3
-            \(isEtcd ? "program: " + (try EtcdRelease.v3_5.server()) : "quota: 3GB")
+            \(program)
             snapshot: backup.db
             auth: on
-            roles: {app: {read: /app/}}
             users:
               root: {password-command: echo secret}
-              web: {password-command: echo web, roles: app}
-            """)
+            """
+        let web = "\n  web: {password-command: echo web, roles: app}\nroles: {app: {read: /app/}}"
+        try place.write(file + web)
+        let canBump = try await place.start(["--dry-run"]).exit() != 1
+        #expect(canBump || isEtcd)
+        if !canBump { file = "bump-revision: 0\n" + file }
+        try place.write(file + web)
         let steps = try await place.apply()
         #expect(steps.prefix(4) == ["restore", "restore", "restore", "found"] && steps.count == 4 + 7, "\(steps)")
         try await place.expect([])
         let etcdctl = Etcdctl(place.endpoints, place.scratch)
         #expect(try await etcdctl("--user", "web:web", "get", "/app/greeting").contains("hello"))
         #expect(try await etcdctl.run(["--user", "web:web", "put", "/app/greeting", "x"]).error.contains("permission denied"))
+        let old = try await etcdctl.run(["--user", "web:web", "get", "/app/greeting", "--rev", "2"])
+        #expect(old.error.contains("compacted") == canBump)
+
+        try await etcdctl("--user", "root:secret", "user", "add", "by-hand:x")
+        try place.write(file)
+        #expect(try await place.apply().count == 2)
+        let users = try await etcdctl("--user", "root:secret", "user", "list")
+        #expect(users.split(separator: "\n") == ["by-hand", "root"])
+        #expect(try await !etcdctl("--user", "root:secret", "role", "list").contains("app"))
         try await place.delete()
     }
 

@@ -24,7 +24,9 @@ private struct Engine {
     var serve: [String]
     var restore: [String]
 
-    static var ours: Engine { Engine(serve: [quarterdeck, "serve"], restore: [quarterdeck, "snapshot", "restore"]) }
+    static var ours: Engine {
+        Engine(serve: [quarterdeck, "serve"], restore: [quarterdeck, "snapshot", "restore", "--bump-revision", "0"])
+    }
 
     static func etcd(_ release: EtcdRelease) throws -> Engine {
         let tool = try release == .v3_4 ? release.etcdctl() : EtcdTools.path("etcdutl")

@@ -110,7 +110,8 @@ private final class LoneMember {
         let isUnchanged = try [database, segment].map { try Data(contentsOf: URL(fileURLWithPath: $0)) } == files
         #expect(isUnchanged)
         let tool = try release.map { try $0 == .v3_4 ? $0.etcdctl() : EtcdTools.path("etcdutl") } ?? quarterdeck
-        let restore = try await run([tool, "snapshot", "restore", file, "--data-dir", restored] + identity)
+        let flags = identity + (release == nil ? ["--bump-revision", "0"] : [])
+        let restore = try await run([tool, "snapshot", "restore", file, "--data-dir", restored] + flags)
         try #require(restore.status == 0, "\(restore.text)\n\(result.text)")
         try #require(try await start(in: restored))
         return result

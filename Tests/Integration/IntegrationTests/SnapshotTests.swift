@@ -183,7 +183,10 @@ extension Integration.SnapshotTests {
     }
 
     /// Restores `count` members with our command, and hands over the cluster that serves the result.
-    private func withOurs<R>(_ count: Int, from file: String, flags: [String] = [], in scratch: Scratch, _ body: (EtcdClient, [ServeNode]) async throws -> R) async throws -> R {
+    private func withOurs<R>(
+        _ count: Int, from file: String, flags: [String] = ["--bump-revision", "0"], in scratch: Scratch,
+        _ body: (EtcdClient, [ServeNode]) async throws -> R
+    ) async throws -> R {
         let ports = try TestPorts.free(2 * count)
         let cluster = (0..<count).map { "n\($0 + 1)=http://127.0.0.1:\(ports[2 * $0 + 1])" }.joined(separator: ",")
         let nodes = (0..<count).map {
@@ -440,8 +443,8 @@ extension Integration.SnapshotTests {
             try await expect(["status", text], "no bbolt database")
             try await expect(["status", scratch.file("nothing.db")], "no such file")
             #expect(!FileManager.default.fileExists(atPath: target), "a refused restore leaves nothing")
-            try await expect(["restore", file, "--bump-revision", "5"] + into, "--mark-compacted required", status: 64)
-            try await expect(["restore", file, "--mark-compacted"] + into, "--mark-compacted required", status: 64)
+            let unraised = ["--bump-revision", "0", "--mark-compacted"]
+            try await expect(["restore", file] + unraised + into, "--mark-compacted needs", status: 64)
             try await expect(["restore", file, "--name", "x", "--initial-cluster", "y=http://localhost:1"] + into, "couldn't find local name \"x\"", status: 64)
             try await expect(["restore", file, "--data-dir", cluster.nodes[0].dataDirectory], "not empty or could not be read")
             // As a real etcd's file in use, copied: without a hash.

@@ -23,6 +23,12 @@ import Testing
         #expect((try? RestoreTool.choose(from: answers, for: "etcd"))?.path == expected)
     }
 
+    @Test(arguments: [("3.4.26", false), ("3.4.27", true), ("3.5.9", false), ("3.5.10", true)])
+    func aToolThatCannotRaiseTheRevisionIsRefused(_ version: String, _ isUsed: Bool) {
+        let answers = [("version", "etcd Version: \(version)"), ("tool", "\(version) /a/etcdctl")]
+        #expect(((try? RestoreTool.choose(from: answers, for: "etcd", bumpsRevision: true)) != nil) == isUsed)
+    }
+
     /// A member of etcd 3.99, for which no machine has a real tool.
     private func host(in folder: HostTests.Folder, tool version: String) throws -> MemberHost {
         try folder.write("etcd", "#!/bin/sh\necho 'etcd Version: 3.99.1'\n")
@@ -40,7 +46,7 @@ import Testing
     @Test(arguments: [("3.99.0", true), ("3.5.1", false)])
     func theToolIsAskedForItsVersion(_ version: String, _ isUsed: Bool) async throws {
         let folder = try HostTests.Folder()
-        try? await host(in: folder, tool: version).restore("backup.db", Self.birth)
+        try? await host(in: folder, tool: version).restore("backup.db", Self.birth, bump: 1)
         #expect(FileManager.default.fileExists(atPath: folder.path + "/n1/member/wal") == isUsed)
     }
 
@@ -48,7 +54,7 @@ import Testing
         let folder = try HostTests.Folder()
         try FileManager.default.createDirectory(atPath: folder.path + "/n1/other", withIntermediateDirectories: true)
         let host = try host(in: folder, tool: "3.99.0")
-        await #expect(throws: HostFailure.self) { try await host.restore("backup.db", Self.birth) }
+        await #expect(throws: HostFailure.self) { try await host.restore("backup.db", Self.birth, bump: 1) }
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path + "/n1") == ["other"])
     }
 

@@ -4,6 +4,7 @@ import Client
 import QuarterdeckCommandKit
 import QuarterdeckConnections
 import QuarterdeckCtl
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckRescue
 import QuarterdeckSystem
@@ -31,8 +32,8 @@ extension SnapshotCommand {
         static let configuration = CommandConfiguration(
             abstract: "Save the database of one member to a file, as etcdctl snapshot save does.",
             discussion: """
-                Works with etcd and with quarterdeck's own nodes. The file appears under its name when it is whole and \
-                its checksum is right.
+                Works with etcd and with quarterdeck's own nodes. The file has every write that was acknowledged \
+                before, so it needs a quorum. It appears under its name when it is whole and its checksum is right.
 
                 Example:
                   quarterdeck snapshot save backup.db --endpoints host1:2379
@@ -49,7 +50,7 @@ extension SnapshotCommand {
             let client: EtcdClient
             do {
                 configuration = try options.configuration()
-                // The repair of a lost quorum begins with the survivor's snapshot.
+                // A member that has restarted without a quorum then says so, in place of a silent wait.
                 configuration.acceptsOldState = true
                 client = try EtcdClient(configuration: configuration)
             } catch { throw CommandFailure(description: "\(error)") }
@@ -149,7 +150,8 @@ extension SnapshotCommand {
             discussion: """
                 Members of the new cluster are each restored from the same file, with their own --name, and then \
                 started with `quarterdeck serve` and the same --initial-cluster and --initial-cluster-token. Give \
-                the peer URLs also for one member: it keeps those of the restore, and later members need them.
+                the peer URLs also for one member: it keeps those of the restore, and later members need them. \
+                The revision is raised, so that clients read all keys again.
 
                 Example:
                   quarterdeck snapshot restore backup.db --data-dir restored
@@ -171,17 +173,25 @@ extension SnapshotCommand {
         @Flag(
             name: .customLong("skip-hash-check"),
             help: "Skip the checksum. Needed for a file copied from a data directory.") var skipHashCheck = false
-        @Option(name: .customLong("bump-revision"), help: "How far to raise the revision, so that it is not below what clients have seen.") var bumpRevision: UInt64 = 0
+        @Option(
+            name: .customLong("bump-revision"),
+            help: """
+                Raise the revision by this much, and compact the history. Use the same number on all members. 0 keeps \
+                both, for a move.
+                """)
+        var bumpRevision: UInt64 = RevisionBump.standard
         @Option(name: .customLong("initial-memory-map-size"),
                 help: "Ignored. Accepted for compatibility with etcdutl.")
         var initialMemoryMapSize: UInt64 = 0
         @Flag(
             name: .customLong("mark-compacted"),
-            help: "Mark all earlier revisions as compacted. Use it together with --bump-revision.")
+            help: "Accepted for compatibility with etcdutl. A raised revision is always marked as compacted.")
         var markCompacted = false
 
         func run() throws {
-            guard (bumpRevision > 0) == markCompacted else { throw CommandFailure(description: "--mark-compacted required if --bump-revision > 0", status: 64) }
+            guard bumpRevision > 0 || !markCompacted else {
+                throw CommandFailure(description: "--mark-compacted needs a --bump-revision above 0", status: 64)
+            }
             var configuration = NodeConfiguration()
             configuration.name = name
             configuration.dataDirectory = dataDir ?? ""

@@ -4,7 +4,7 @@ import QuarterdeckModel
 import QuarterdeckSystem
 import QuarterdeckYAML
 
-/// Users, roles and the switch for authentication, as the file wants them. Those that it does not name are left alone.
+/// Users, roles and the switch for authentication, as the file wants them. Those that it has never named stay.
 package struct AccessSettings: Hashable, Sendable {
     package struct User: Hashable, Sendable {
         package var name: String
@@ -108,9 +108,14 @@ package enum AccessChange: Hashable, Sendable {
     case take(role: String, from: String)
     case give(role: String, to: String)
     case turn(on: Bool)
+    case deleteUser(String)
+    case deleteRole(String)
 
     /// The next one on the way from what is to what is wanted; nil: nothing differs.
-    package static func next(_ wanted: AccessSettings, _ found: AccessFindings) -> AccessChange? {
+    /// - Parameter named: the users and roles that the file has named before.
+    package static func next(_ wanted: AccessSettings, _ found: AccessFindings, named: ApplyRecord.Accounts? = nil)
+        -> AccessChange?
+    {
         for role in wanted.roles {
             guard let permissions = found.roles[role.name] else { return .addRole(role.name) }
             // What is allowed too much goes first.
@@ -121,6 +126,13 @@ package enum AccessChange: Hashable, Sendable {
             guard let roles = found.users[user.name] else { return .addUser(user.name) }
             if let extra = roles.first(where: { !user.roles.contains($0) }) { return .take(role: extra, from: user.name) }
             if let missing = user.roles.first(where: { !roles.contains($0) }) { return .give(role: missing, to: user.name) }
+        }
+        // Their successors exist by now.
+        for user in named?.users ?? [] where found.users[user] != nil {
+            if !wanted.users.contains(where: { $0.name == user }) { return .deleteUser(user) }
+        }
+        for role in named?.roles ?? [] where found.roles[role] != nil {
+            if !wanted.roles.contains(where: { $0.name == role }) { return .deleteRole(role) }
         }
         if let isOn = wanted.isOn, isOn != found.isOn { return .turn(on: isOn) }
         return nil
@@ -137,6 +149,10 @@ package enum AccessChange: Hashable, Sendable {
         case .take(let role, let user): found.users[user]?.removeAll { $0 == role }
         case .give(let role, let user): found.users[user]?.append(role)
         case .turn(let isOn): found.isOn = isOn
+        case .deleteUser(let user): found.users[user] = nil
+        case .deleteRole(let role):
+            found.roles[role] = nil
+            found.users = found.users.mapValues { $0.filter { $0 != role } }
         }
     }
 
@@ -150,6 +166,8 @@ package enum AccessChange: Hashable, Sendable {
         case .take(let role, let user): "take the role \(role) from \(user)"
         case .give(let role, let user): "give the role \(role) to \(user)"
         case .turn(let isOn): "turn authentication \(isOn ? "on" : "off")"
+        case .deleteUser(let user): "delete the user \(user), which the file no longer has"
+        case .deleteRole(let role): "delete the role \(role), which the file no longer has"
         }
     }
 
@@ -157,7 +175,7 @@ package enum AccessChange: Hashable, Sendable {
         switch self {
         case .turn(on: true): "from then on every call needs a user: clients without one are refused"
         case .turn(on: false): "from then on everybody may read and write everything"
-        case .deny, .take: "calls that need it are refused at once"
+        case .deny, .take, .deleteUser, .deleteRole: "calls that need it are refused at once"
         case .addRole, .allow, .addUser, .give: nil
         }
     }

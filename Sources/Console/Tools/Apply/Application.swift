@@ -104,7 +104,7 @@ package final class Application: Sendable {
             findings.snapshotProblem = await missingRestoreTool(findings)
         }
         if findings.cluster?.leader != nil, needsLogins(findings) { findings.logins = await link.logins() }
-        if !blueprint.access.isEmpty, findings.cluster?.leader != nil {
+        if !blueprint.access.isEmpty || record.accounts != nil, findings.cluster?.leader != nil {
             do { findings.access = try await link.access() } catch { findings.accessProblem = "\(error)" }
         }
         try Task.checkCancellation()
@@ -116,7 +116,7 @@ package final class Application: Sendable {
         for member in blueprint.members {
             guard let place = findings.places[member.name], place.process == .stopped, !place.hasData else { continue }
             do {
-                _ = try await MemberHost(member, cluster: blueprint.name).restoreTool()
+                _ = try await MemberHost(member, cluster: blueprint.name).restoreTool(bump: blueprint.bumpRevision)
             } catch {
                 return "\(member.name): \(error)"
             }
@@ -278,6 +278,7 @@ package final class Application: Sendable {
             guard let version = findings.cluster?.member(at: member.peerURLs)?.answer?.version, !version.isEmpty else { continue }
             record.versions = (record.versions ?? [:]).merging([member.name: version]) { $1 }
         }
+        record.accounts = ApplyRecord.Accounts(blueprint.access, after: record.accounts, found: findings.access)
         guard record != findings.record else { return }
         try record.write(in: blueprint.directory)
         state.withLock { $0.record = record }

@@ -19,6 +19,25 @@ package struct ApplyRecord: Hashable, Codable, Sendable {
     package var versions: [String: String]?
     /// The user of system units. nil: an earlier version has created the cluster, and its units run as root.
     package var unitUser: String?
+    /// nil: the file has never named a user or a role.
+    package var accounts: Accounts?
+
+    /// The users and roles that the file names, or has named while they still exist. `apply` deletes the latter.
+    package struct Accounts: Hashable, Codable, Sendable {
+        var users: [String]
+        var roles: [String]
+
+        /// nil: there are none.
+        /// - Parameter found: nil: the cluster was not asked, so all earlier ones may exist.
+        init?(_ wanted: AccessSettings, after earlier: Accounts?, found: AccessFindings?) {
+            let formerUsers: [String] = earlier?.users.filter { found == nil || found?.users[$0] != nil } ?? []
+            let formerRoles: [String] = earlier?.roles.filter { found == nil || found?.roles[$0] != nil } ?? []
+            // The cluster needs root while authentication is on.
+            users = Set(wanted.users.map(\.name) + formerUsers).subtracting(["root"]).sorted()
+            roles = Set(wanted.roles.map(\.name) + formerRoles).sorted()
+            if users.isEmpty, roles.isEmpty { return nil }
+        }
+    }
 
     package init() {}
 

@@ -14,6 +14,8 @@ package struct Blueprint: Hashable, Sendable {
     package var members: [Member] = []
     /// What a new cluster begins with.
     package var snapshot: String?
+    /// As in `RevisionBump`, for the snapshot.
+    package var bumpRevision: UInt64 = RevisionBump.standard
     package var access = AccessSettings()
     package var tls: TLSFiles?
     /// The node through which `apply` reaches the members' client addresses. nil: this machine reaches them.

@@ -20,7 +20,11 @@ extension Blueprint {
 /// Makes a cluster of the entries of its file: what is said for all, for a host and for one member, in this order.
 struct BlueprintReader {
     static let names =
-        ["name", "members", "base-port", "directory", "token", "hosts", "run", "systemd", "start", "stop", "status", "tls", "tunnel", "snapshot", "roles", "users", "auth"]
+        [
+            "name", "members", "base-port", "directory", "token", "hosts", "run", "systemd", "start", "stop", "status",
+            "tls", "tunnel", "snapshot", "roles", "users", "auth",
+            "bump-revision",
+        ]
         + MemberSettings.names
     private static let memberNames = ["name", "host", "client", "peer"] + MemberSettings.names
     /// etcd advises against more than seven.
@@ -74,6 +78,7 @@ struct BlueprintReader {
             blueprint.members.append(member)
         }
         blueprint.snapshot = try top.text("snapshot").map(path)
+        if let bump = try top.number("bump-revision", in: 0...1 << 60) { blueprint.bumpRevision = UInt64(bump) }
         blueprint.tunnel = try tunnel()
         blueprint.access = try AccessSettings(top)
         blueprint.tls = tls?.files(for: blueprint.members[0].name)

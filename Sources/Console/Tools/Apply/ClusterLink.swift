@@ -205,6 +205,8 @@ struct ClusterLink: Sendable {
             try await client.enableAuth(options: options)
             try await logIn()
         case .turn(on: false): try await client.disableAuth(options: options)
+        case .deleteUser(let user): try await client.deleteUser(user, options: options)
+        case .deleteRole(let role): try await client.deleteRole(role, options: options)
         }
     }
 

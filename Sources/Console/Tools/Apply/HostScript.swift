@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// What `sh` is told on a member's machine: to look, to start, to stop. The same lines work here, behind `ssh` and in a container.
@@ -142,12 +143,15 @@ struct HostScript {
     var restoreTools: String { HostScript.cleanEnvironment + "\n" + RestoreTool.search(beside: member.program.path) }
 
     /// A copy that was cut off is begun anew, and has its name only when it is whole.
-    func restore(_ snapshot: String, _ birth: Blueprint.Member.Birth, with tool: String) -> String {
+    func restore(_ snapshot: String, _ birth: Blueprint.Member.Birth, bump: UInt64, with tool: String) -> String {
         let part = ShellText.word(member.dataDirectory + ".restoring")
-        let flags = [
-            "snapshot", "restore", snapshot, "--name", member.name, "--data-dir", member.dataDirectory + ".restoring", "--initial-cluster", birth.initialCluster,
-            "--initial-cluster-token", birth.token, "--initial-advertise-peer-urls", member.peerURLs.joined(separator: ","),
-        ]
+        let flags =
+            [
+                "snapshot", "restore", snapshot, "--name", member.name, "--data-dir",
+                member.dataDirectory + ".restoring", "--initial-cluster", birth.initialCluster,
+                "--initial-cluster-token", birth.token, "--initial-advertise-peer-urls",
+                member.peerURLs.joined(separator: ","),
+            ] + (bump == 0 && member.program.kind == .etcd ? [] : RevisionBump.flags(bump))
         // `mv` would put the copy inside a directory that stays, and the member would start without data.
         let occupied = ShellText.word(
             "\(member.dataDirectory) cannot be replaced: it has other files, or is a link or a mount point. "

@@ -165,13 +165,14 @@ struct MemberHost: Sendable {
     }
 
     /// The path of the program that restores a snapshot for this member. It changes nothing.
-    func restoreTool() async throws -> String {
+    func restoreTool(bump: UInt64) async throws -> String {
         guard member.program.kind == .etcd else { return member.program.path }
-        return try RestoreTool.choose(from: await answers(script.restoreTools), for: member.program.path).path
+        let found = try await answers(script.restoreTools)
+        return try RestoreTool.choose(from: found, for: member.program.path, bumpsRevision: bump > 0).path
     }
 
-    func restore(_ snapshot: String, _ birth: Blueprint.Member.Birth) async throws {
-        let lines = script.restore(snapshot, birth, with: try await restoreTool())
+    func restore(_ snapshot: String, _ birth: Blueprint.Member.Birth, bump: UInt64) async throws {
+        let lines = script.restore(snapshot, birth, bump: bump, with: try await restoreTool(bump: bump))
         try MemberHost.check(await order(lines, limitMilliseconds: MemberHost.restoreMilliseconds), "snapshot restore")
     }
 

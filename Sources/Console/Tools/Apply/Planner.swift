@@ -256,10 +256,11 @@ package struct Planner: Sendable {
     }
 
     private func arrange(_ world: World) -> Verdict? {
-        guard !blueprint.access.isEmpty else { return nil }
+        let named: ApplyRecord.Accounts? = world.findings.record.accounts
+        guard !blueprint.access.isEmpty || named != nil else { return nil }
         // Of a cluster that has still to start nothing is known yet. It is looked at again then.
         guard let access = world.findings.access else { return world.findings.accessProblem.map { .obstacle("users and roles cannot be read: \($0)") } }
-        guard let change = AccessChange.next(blueprint.access, access) else { return nil }
+        guard let change = AccessChange.next(blueprint.access, access, named: named) else { return nil }
         let doubts = blueprint.access.doubt(about: change).map { [$0] } ?? []
         if let refusal = Safeguard().refusal(of: WriteEffect(removed: 1, of: "right"), doubts, flag: nil) { return .obstacle(refusal) }
         return .step(.access(change), cost: change.cost)

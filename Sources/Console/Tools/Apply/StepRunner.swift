@@ -43,7 +43,7 @@ struct StepRunner: Sendable {
             guard let snapshot = blueprint.snapshot else { return nil }
             patience.say("copying \(Paths.abbreviated(snapshot))")
             defer { patience.say(nil) }
-            try await host(member).restore(snapshot, founders)
+            try await host(member).restore(snapshot, founders, bump: blueprint.bumpRevision)
             return nil
         case .found(let names): return try await start(names.map(member), founders)
         case .start(let names): return try await start(names.map(member), cluster.map { birth(of: nil, $0) } ?? founders)
