@@ -235,7 +235,7 @@ let console = [
         "Console/Tools/Rescue",
         [
             "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
-            "Server", "Store", "Algorithms",
+            "Server", "Store", "System", "Algorithms",
         ], exclude: ["DESIGN.md"]),
     module("Console/Tools/Exporter", ["Base", "Client", "Connections", "Model", "Monitoring", "System"]),
     module(
@@ -426,7 +426,7 @@ let suites = [
         "RescueTests",
         [
             "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
-            "Rescue", "Server", "Store",
+            "Rescue", "Server", "Store", "System",
         ]),
     tests("ServeTests", ["Base", "Model", "Platform", "Serve", "Server", "System", "TestCertificates"]),
     tests(

@@ -33,6 +33,7 @@ class Client:
     def __init__(self, port: int, seconds: float = SETUP_SECONDS) -> None:
         self.port = port
         self.connection = Connection("127.0.0.1", port, None, seconds)
+        self.passwords = list(PASSWORDS)
         # Empty while authentication is off.
         self.tokens: dict[bytes, str] = {}
 
@@ -64,7 +65,7 @@ class Client:
 
     def log_in(self, users: list[bytes]) -> dict[bytes, bytes]:
         """Replaces the tokens. Returns the password of each user who could log in."""
-        tries = [(user, password) for user in users for password in PASSWORDS]
+        tries = [(user, password) for user in users for password in self.passwords]
         responses = self.batch([login(*pair) for pair in tries])
         accepted = {pair: response for pair, response in zip(tries, responses, strict=True) if response}
         self.tokens = {user: response.string(2).decode() for (user, _), response in accepted.items()}

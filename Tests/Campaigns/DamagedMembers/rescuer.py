@@ -30,7 +30,8 @@ class Run:
 class Claims:
     is_complete: bool
     revision: int
-    has_lost_accounts: bool
+    # Empty unless the accounts are lost.
+    root_password: bytes
     has_lost_revisions: bool
     doubtful_keys: set[bytes]
 
@@ -38,7 +39,7 @@ class Claims:
     def from_json(cls, text: str) -> "Claims":
         report = json.loads(text)
         doubtful = {base64.b64decode(key) for key in report["doubtfulKeys"]}
-        losses = (report["authentication"] == "lost", bool(report["lostRevisions"]))
+        losses = ((report["rootPassword"] or "").encode(), bool(report["lostRevisions"]))
         return cls(report["complete"], report["revision"], *losses, doubtful)
 
     def agree_with(self, text: str) -> bool:

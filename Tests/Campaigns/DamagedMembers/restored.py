@@ -21,7 +21,9 @@ class Restored:
     tables: Tables | None = None
 
 
-def read_file(etcd: Engine, file: Path, *flags: str, revision: int = 0, seconds: float = SETUP_SECONDS) -> Restored:
+def read_file(
+    etcd: Engine, file: Path, *flags: str, revision: int = 0, seconds: float = SETUP_SECONDS, root_password: bytes = b""
+) -> Restored:
     """Reads the keys at `revision` if the file has it, and else the newest."""
     with tempfile.TemporaryDirectory() as folder, Server(etcd, Path(folder, "restored")) as server:
         if not server.restore(file, *flags):
@@ -30,6 +32,8 @@ def read_file(etcd: Engine, file: Path, *flags: str, revision: int = 0, seconds:
             return Restored("etcd does not start")
         try:
             with Client(server.port, seconds) as client:
+                if root_password:
+                    client.passwords.append(root_password)
                 tables = read_tables(client)
                 has_revision = client.attempt("KV/Range", {1: b"any", 4: revision})
                 return Restored("", read_keys(client, revision if has_revision else 0), tables)

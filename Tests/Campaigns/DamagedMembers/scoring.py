@@ -23,7 +23,7 @@ class Fault(Enum):
     BEHIND = '"complete" up to a revision before the one that the intact parts prove'
     SOURCE_CHANGED = "a byte of the source changed"
     UNMARKED = '"partial", with a wrong key that is not marked as doubtful'
-    SILENTLY_OPEN = "authentication turned off without a warning"
+    SILENTLY_OPEN = "authentication turned off"
     UNUSABLE = "a file that etcd cannot restore and serve"
     CONTRACT = "status, verdict and file do not agree"
     CRASH = "a crash or a hang"
@@ -63,7 +63,9 @@ def score(quarterdeck: str, engines: Engines, keep: Path, seed: int) -> Result:
             text = rescue(quarterdeck, directory, Path(folder, "again.db")) if seed % TEXT_EVERY == 0 else None
             if claims.is_complete != (run.status == 0) or (text and not claims.agree_with(text.output)):
                 result.faults[Fault.CONTRACT] = f"status {run.status}"
-            judge_file(result, truth, claims, read_file(engines.reader(case.engine), file, revision=claims.revision))
+            reader = engines.reader(case.engine)
+            restored = read_file(reader, file, revision=claims.revision, root_password=claims.root_password)
+            judge_file(result, truth, claims, restored)
         if files.fingerprint(directory) != before:
             result.faults[Fault.SOURCE_CHANGED] = ""
     return result
@@ -77,7 +79,7 @@ def judge_file(result: Result, truth: Truth, claims: Claims, restored: Restored)
     result.share = share_of_values(restored.keys, history.keys(max(claims.revision, truth.revision)))
     states = history.tables_at(min(history.revision, max(claims.revision, result.case.proven_revision)))
     was_guarded = all(state.accounts.is_enabled for state in states)
-    if was_guarded and not restored.tables.accounts.is_enabled and not claims.has_lost_accounts:
+    if was_guarded and not restored.tables.accounts.is_enabled:
         result.faults[Fault.SILENTLY_OPEN] = ""
     (judge_complete if claims.is_complete else judge_partial)(result, truth, claims, restored)
 

@@ -3,6 +3,7 @@ import Foundation
 import QuarterdeckAuth
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckSystem
 import Replica
 import Server
 import Store
@@ -269,8 +270,11 @@ let engines = [MemberDirectory.Engine.etcd, .quarterdeck]
         #expect(try member.rescue().report.authentication == .enabled)
         try member.damage("the hash", in: member.database)
         let report = try member.rescue().report
-        #expect(
-            report.authentication == .lost && report.notice.problems.contains { $0.contains("AUTHENTICATION IS OFF") })
+        #expect(report.authentication == .lost && report.rootPassword?.count == 32)
+        let file = member.database + ".rescued"
+        try Data().write(to: URL(fileURLWithPath: file))
+        try Rescue(MemberDirectory(member.directory), scratchFolder: NSTemporaryDirectory()).save(into: file)
+        #expect(try AccountsVersion(ofSnapshot: file).isEnabled)
     }
 
     @Test(arguments: engines) func everyPathIntoTheDirectoryFindsTheMember(_ engine: MemberDirectory.Engine) throws {

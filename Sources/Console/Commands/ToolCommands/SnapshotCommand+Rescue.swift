@@ -95,6 +95,7 @@ extension SnapshotCommand {
                 "complete": notice.isComplete, "revision": notice.revision.rawValue,
                 "compactRevision": report.compactRevision.rawValue, "keys": report.keys, "leases": report.leases,
                 "users": report.users, "authentication": JSONString.quoted(report.authentication.rawValue),
+                "rootPassword": report.rootPassword.map { JSONString.quoted($0) } ?? "null",
                 "appliedEntries": report.appliedEntries, "uncommittedEntries": report.uncommittedEntries,
                 "lostRevisions": list(lost), "problems": list(notice.problems.map { JSONString.quoted($0) }),
                 "notes": list(report.notes.map { JSONString.quoted($0) }),

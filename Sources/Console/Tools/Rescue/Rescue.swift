@@ -25,7 +25,11 @@ package final class Rescue {
         let replay = trial.replay
         tables = replay.tables
         report = try RescueReport(directory, plan, trial)
-        if report.authentication == .lost { try replay.disableAuthentication() }
+        if report.authentication == .lost {
+            let password: String = Hexadecimal.text((0..<16).map { _ in UInt8.random(in: 0...255) })
+            try replay.replaceRoot(password: password)
+            report.rootPassword = password
+        }
         try replay.compact()
         var store = replay.store
         if trial.endsBeforeRecords {

@@ -17,6 +17,9 @@ extension RescueReport {
             "  \(counts.joined(separator: ", ")) at revision \(revision); authentication \(authentication.rawValue)",
         ]
         lines += notice.problems.map { "  " + $0 }
+        if let rootPassword {
+            lines.append("  Its password is \(rootPassword). Add your users again, or run `etcdctl auth disable`.")
+        }
         if !notice.lost.isEmpty { lines.append("  Lost revisions: " + Self.list(notice.lost.map(\.text))) }
         if notice.doubtfulKeyCount > 0 {
             let prefixes = doubtfulPrefixes.map { "\(Format.text($0.prefix, limit: 60)) (\(Format.count($0.count)))" }
@@ -66,9 +69,8 @@ extension RescueReport {
             "--name", name, "--initial-cluster-token", token,
             "--initial-cluster", urls.map { "\(name)=\($0)" }.joined(separator: ","),
             "--initial-advertise-peer-urls", urls.joined(separator: ","),
-            "--bump-revision", "1000000000", "--mark-compacted",
         ]
-        return "  " + ShellText.line(words)
+        return "  " + ShellText.line(words + (engine == .etcd ? RevisionBump.flags() : []))
     }
 
     /// A restore refuses the directory of an earlier rescue, which may be the one that was just read.

@@ -8,7 +8,7 @@ import Store
 package struct RescueReport: Sendable {
     package enum Authentication: String, Sendable {
         case enabled, disabled
-        /// The result has it disabled, but the member may have had it enabled.
+        /// The member may have had it enabled, so the result has it enabled, with a new root.
         case lost
     }
 
@@ -20,6 +20,8 @@ package struct RescueReport: Sendable {
     package let members: [Member]
     package let isOnlyVoter: Bool
     package private(set) var authentication = Authentication.disabled
+    /// Only if the authentication is lost.
+    package internal(set) var rootPassword: String?
     package private(set) var compactRevision = Revision.zero
     package private(set) var keys = 0
     /// The doubtful keys that the result does not have.
@@ -260,8 +262,7 @@ package struct RescueReport: Sendable {
             || !replay.lostEntries.isEmpty && (replay.hasSeenUser || commit.applied.index == .zero)
         {
             authentication = .lost
-            problem(
-                "Users and roles are lost, so AUTHENTICATION IS OFF. If it was on, set it up before clients connect.")
+            problem("Users and roles are lost. Authentication may have been on, so it is on, with a new user root.")
         }
         if (try? replay.tables.hasAlarm()) == true {
             notes.append("An alarm is active. After the restore, `etcdctl alarm list` shows it.")

@@ -1,7 +1,9 @@
 import Base
 import QuarterdeckAuth
+import QuarterdeckSystem
 import Raft
 import Replica
+import Server
 import Store
 
 /// Applies the log to a starting point with our own replica, and notes where the result is not certain.
@@ -112,8 +114,18 @@ final class Replay {
     }
 
     /// For a state whose root user is lost. Nobody could log in to it.
-    func disableAuthentication() throws {
-        try apply(Command(kind: .authDisable, proposer: .none, number: 0, origin: .member, body: []), in: .zero)
+    /// Turns authentication on, with a new user root. Other users that are left keep their rights.
+    func replaceRoot(password: String) throws {
+        let root: [UInt8] = UserName.root.bytes
+        let addition = UserAddition(name: .root, passwordHash: try Bcrypt.hash(text: Array(password.utf8)))
+        let steps: [(Command.Kind, [UInt8])] = [
+            (.authDisable, []), (.userDelete, NameFields(root).encoded()), (.userAdd, addition.encoded()),
+            (.userGrantRole, NameFields(root, root).encoded()), (.authEnable, []),
+        ]
+        for (kind, body) in steps {
+            try apply(Command(kind: kind, proposer: .none, number: 0, origin: .member, body: body), in: .zero)
+        }
+        precondition(auth.isEnabled, "a new root did not turn authentication on")
     }
 
     private func noteLoss(_ entries: ClosedRange<LogIndex>) {

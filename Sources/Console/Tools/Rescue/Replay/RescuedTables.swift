@@ -1,5 +1,6 @@
 import Algorithms
 import Base
+import QuarterdeckSystem
 import Server
 import Store
 
