@@ -18,13 +18,17 @@ package struct Doubt: Hashable, Sendable {
         case joinedNames = "joined-names"
         /// The name has no keys, but with (or without) a slash at its end it has some.
         case slash
+        /// The keys of a dump are of several revisions, so they may never have existed together.
+        case mixed
         /// A number has no unit, and is too small to be what it says.
         case unit
         /// Parts of a backup are damaged or missing.
         case damaged
 
         /// Those of keys on their way into a cluster.
-        package static let ofKeys: [Kind] = [.incomplete, .fewerKeys, .noValues, .encoded, .lines, .unusedRule, .joinedNames, .slash]
+        package static let ofKeys: [Kind] = [
+            .incomplete, .fewerKeys, .noValues, .encoded, .lines, .unusedRule, .joinedNames, .slash, .mixed,
+        ]
     }
 
     /// The least harmful change that the doubt stops. Each level stops all changes of the levels before it.

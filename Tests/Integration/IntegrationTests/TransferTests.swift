@@ -303,31 +303,6 @@ extension Integration.TransferTests {
         }
     }
 
-    /// A compaction takes the beginning's revision away: the dump begins again, and has one revision all the same.
-    @Test func dumpSurvivesCompaction() async throws {
-        try await TransferEngine.etcd.with { place in
-            for start in stride(from: 0, to: 20_000, by: 100) {
-                try await place.client.txn(Transaction(then: (start..<start + 100).map { .put(PutCommand("/k/\($0)", "value")) }))
-            }
-            let compacting = Task {
-                while !Task.isCancelled {
-                    let revision = try await place.client.put("/now", "x").header.revision
-                    try await place.client.compact(revision)
-                }
-            }
-            // To a pipe, of which nothing can be taken back: it goes on, and says so.
-            let piped = try await place.run("dump", "/k/")
-            let path = place.scratch.file("k.jsonl")
-            let filed = try await place.run("dump", "/k/", "-o", path, "--json")
-            compacting.cancel()
-            _ = await compacting.result
-            #expect(piped.status == 0 && piped.output.split(separator: "\n").count == 20_002)
-            #expect(piped.output.contains("other_revisions") == piped.errors.contains("compaction"), "\(piped.errors)")
-            #expect(filed.status == 0, "\(filed.errors)")
-            #expect(try JSON(filed.output)["keys"].number == 20_000)
-        }
-    }
-
     /// ^C leaves no file that could be taken for a dump.
     @Test func interruptedDumpLeavesNothing() async throws {
         try await TransferEngine.ours.with { place in

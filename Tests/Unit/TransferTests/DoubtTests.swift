@@ -34,6 +34,14 @@ extension TransferFile.Reading {
 @Suite struct DoubtTests {
     private static let lines = "{\"key\":\"/app/a\",\"value\":\"one\"}\n{\"key\":\"/app/b\",\"value\":\"two\"}\n"
 
+    @Test func aDumpOfSeveralRevisionsOpensButIsNotWrittenUnasked() throws {
+        let head = #"{"quarterdeck_dump":1,"cluster":"1","revision":5,"ranges":[{"start":"/app/","end":"/app0"}]}"#
+        let end = #"{"end_of_dump":true,"keys":2,"other_revisions":[{"from_key":"/app/b","revision":9}]}"#
+        let text = head + "\n" + Self.lines + end + "\n"
+        #expect(try values(text) == ["/app/a=one", "/app/b=two"])
+        #expect(try reading(text).kinds == [.mixed] && !reading(text).allows(added: 2))
+    }
+
     @Test func doubtStopsItsReach() {
         let added = WriteEffect(added: 1), overwritten = WriteEffect(added: 5, overwritten: 1), removed = WriteEffect(removed: 1)
         for (reach, stopped) in [(Doubt.Reach.removals, [removed]), (.losses, [overwritten, removed]), (.writes, [added, overwritten, removed])] {

@@ -11,10 +11,9 @@ package struct KeyFlags: ParsableArguments {
             valueName: "old=new"))
     package var mappings: [String] = []
     @Flag(
-        help: ArgumentHelp(
-            "Recreate the leases with their IDs and TTLs. Their keys expire unless a client renews them. "
-                + "(default: keys stay)"))
-    package var leases = false
+        inversion: .prefixedNo,
+        help: "Recreate the leases with their IDs and TTLs, or make their keys permanent. (default: --leases)")
+    package var leases: Bool?
     @Option(
         name: .customLong("accept"),
         help: ArgumentHelp(

@@ -5,7 +5,6 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
-import Synchronization
 
 /// How a file is read. The same for `load` and `--from`.
 package struct ReadFlags: ParsableArguments {
@@ -108,20 +107,23 @@ package struct FileInput: Sendable {
 }
 
 /// The chosen keys of a cluster. `copy` and `--from` write them.
-package final class ClusterInput: Sendable {
+package final class ClusterInput: @unchecked Sendable {
+    // @unchecked: one task at a time uses it.
     private let reader: EtcdClient
     private let name: String
     private let words: [KeyWord]
     private let filter: KeyFilter?
     private let mapping: KeyMapping
     private let order: ClusterWriter.Order
-    /// A second pass reads the revision of the first, which the person has seen.
-    private let state = Mutex((revision: Revision.zero, hasTurned: false, hasKeys: false))
+    private let progress: (ClusterDump.Progress) -> Void
+    /// Set by the first `feed`, so that a second one has the keys that the person has seen.
+    private var keys: (spool: RecordSpool, count: Int)?
 
     package init(
         _ reader: EtcdClient, name: String, words: [KeyWord], filter: KeyFilter?, mapping: KeyMapping,
-        order: ClusterWriter.Order
+        order: ClusterWriter.Order, progress: @escaping (ClusterDump.Progress) -> Void = { _ in }
     ) {
+        self.progress = progress
         self.reader = reader
         self.name = name
         self.words = words
@@ -135,12 +137,8 @@ package final class ClusterInput: Sendable {
         return filter?.narrowed(named) ?? named
     }
 
-    /// A warning after `feed`: the filter matched nothing, or the keys are of several revisions.
-    package var note: String? {
-        if filter != nil, !state.withLock(\.hasKeys) { return "\(name): \(KeyFilter.noMatch)" }
-        guard state.withLock(\.hasTurned) else { return nil }
-        return "\(name) was compacted while it was read: not all keys are as they were at one moment"
-    }
+    /// A warning after `feed`: the filter matched nothing.
+    package var note: String? { filter != nil && keys?.count == 0 ? "\(name): \(KeyFilter.noMatch)" : nil }
 
     /// Prints the notes about the words.
     package func doubts() async throws -> [Doubt] {
@@ -156,31 +154,23 @@ package final class ClusterInput: Sendable {
     }
 
     package func feed(_ writer: ClusterWriter) async throws {
-        var pages = KeyPages(reader, ranges, revision: state.withLock(\.revision))
-        var leases = LeaseTerms(reader)
-        while true {
-            let page: [KeyValue]
-            do {
-                guard let next = try await pages.next() else { break }
-                page = next.passing(filter)
-            } catch let error as EtcdError where error.isService(.compacted) && pages.revision != .zero {
-                state.withLock { $0.hasTurned = true }
-                pages.turn()
-                continue
-            }
-            state.withLock { [revision = pages.revision] in if $0.revision == .zero { $0.revision = revision } }
-            if !page.isEmpty { state.withLock { $0.hasKeys = true } }
-            let terms = order.grantsLeases ? try await leases.seconds(of: page) : [:]
-            for pair in page {
-                var record = TransferRecord(mapping(pair.key), pair.value)
-                record.lease = pair.lease
-                record.leaseSeconds = terms[pair.lease]
-                try await writer.take(record)
-            }
+        if keys == nil { keys = try await read() }
+        try await keys?.spool.forEach { record in
+            var record: TransferRecord = record
+            record.key = mapping(record.key)
+            try await writer.take(record)
         }
-        if !order.removesIn.isEmpty, writer.tally.arrived == 0, pages.counted == 0 {
+    }
+
+    private func read() async throws -> (spool: RecordSpool, count: Int) {
+        var dump = ClusterDump(ranges: KeySelection.bounds(words.map(\.range)))
+        dump.filter = filter
+        let spool = RecordSpool()
+        let report: ClusterDump.Report = try await dump.run(reader, into: spool, progress: progress)
+        guard order.removesIn.isEmpty || report.keys > 0 else {
             throw CommandFailure(
                 description: "\(name) has none of these keys: with --delete everything would be removed")
         }
+        return (spool, report.keys)
     }
 }

@@ -58,7 +58,11 @@ package struct CopyCommand: ParsableCommand {
                 throw CommandFailure(description: "--delete would remove keys that are being copied: the new place overlaps the old one", status: 64)
             }
         }
-        let input = ClusterInput(reader, name: from.name, words: words, filter: filter, mapping: mapping, order: order)
+        let meter = SharedProgress()
+        defer { meter.clear() }
+        let input = ClusterInput(
+            reader, name: from.name, words: words, filter: filter, mapping: mapping, order: order
+        ) { $0.keys < $0.total ? meter.show("read from \(from.name): \(Format.count($0.keys)) keys") : meter.clear() }
         var run = TransferRun(
             work: work, client: client, cluster: to, flags: write, source: from.name, order: order, feed: input.feed)
         (run.doubts, run.safeguard) = (try work.fetch(input.doubts), safeguard)

@@ -15,7 +15,7 @@ package struct DumpCommand: ParsableCommand {
         discussion: """
             The formats are JSON lines, YAML, etcdctl lines and a tree of files. All keys are read at one revision. \
             The file gets its name only when it is complete. `quarterdeck load` reads it back, except for etcdctl \
-            lines, which a shell runs. JSON and YAML also have leases and revisions.
+            lines, which a shell runs. All formats have leases. JSON and YAML also have revisions.
 
             Example:
               quarterdeck dump /app/ -o app.yaml
@@ -37,10 +37,8 @@ package struct DumpCommand: ParsableCommand {
     @Flag(help: "Overwrite an existing output file.") var replace = false
     @Option(help: ArgumentHelp("Export the keys as of this revision. (default: now)", valueName: "revision"))
     var revision: Int64?
-    @Flag(
-        name: .customLong("one-revision"),
-        help: "Fail if the revision is compacted during the export, instead of continuing at a newer one.")
-    var oneRevision = false
+    /// Each dump has one revision. The manual of 1.1.0 shows this flag.
+    @Flag(name: .customLong("one-revision"), help: .hidden) var oneRevision = false
     @Flag(help: "Print a summary as JSON; the keys go to --output.") var json = false
     @OptionGroup var target: ClusterFlags
 
@@ -51,7 +49,7 @@ package struct DumpCommand: ParsableCommand {
         var bytes: Int
         var revision: Int64
         /// One for all keys.
-        var consistent: Bool
+        let consistent = true
         var leased: Int
     }
 
@@ -88,7 +86,6 @@ package struct DumpCommand: ParsableCommand {
         var dump = ClusterDump(ranges: ranges)
         if words.isEmpty, from == nil { dump.ranges = KeySelection.bounds(cluster.defaultWords().map(\.range)) }
         dump.filter = try filter.parsed()
-        dump.needsOneRevision = oneRevision
         if let revision { dump.revision = Revision(revision) }
         let (order, format, path, replaces) = (dump, chosenFormat, output.map(Paths.expanded), replace)
         let report = try work.run {
@@ -113,7 +110,8 @@ package struct DumpCommand: ParsableCommand {
         if json {
             try Say.json(
                 Summary(
-                    cluster: cluster.name, output: output, keys: report.keys, bytes: report.bytes, revision: report.revision, consistent: report.turns.isEmpty,
+                    cluster: cluster.name, output: output, keys: report.keys, bytes: report.bytes,
+                    revision: report.revision,
                     leased: report.leased))
         }
     }
@@ -124,16 +122,6 @@ package struct DumpCommand: ParsableCommand {
             Say.error("\(keys) written to \(output) (\(Format.bytes(report.bytes)) of keys and values)")
         }
         if report.keys == 0, filter.text != nil { Say.complain(KeyFilter.noMatch) }
-        for turn in report.turns {
-            Say.complain(
-                "a compaction took revision \(report.revision) away while it was read: from \(KeyNotation.drawn(turn.key)) on, the keys are as they were at revision \(turn.revision)"
-            )
-        }
-        if report.leased > 0, chosenFormat == .etcdctl || chosenFormat == .files {
-            Say.complain(
-                "\(Format.plural(Int64(report.leased), "key")) with a lease: this format omits leases, so imported keys will not expire. --format json keeps them"
-            )
-        }
     }
 }
 

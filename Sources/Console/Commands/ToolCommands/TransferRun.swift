@@ -40,7 +40,7 @@ struct WriteFlags: ParsableArguments {
     func order(_ ranges: [KeyBounds]) throws -> ClusterWriter.Order {
         var order = ClusterWriter.Order()
         order.keepsExisting = keepsExisting
-        order.grantsLeases = keys.leases
+        order.keepsLeases = keys.leases ?? true
         order.pace = Pace(limit: rate, isHurried: isHurried)
         guard removes else { return order }
         let mapping = try keys.mapping()
@@ -79,6 +79,8 @@ struct TransferRun: Sendable {
         var removed: Int
         var unchanged: Int
         var kept: Int
+        var expiring: Int
+        var madePermanent: Int
         var bytes: Int
         var dryRun: Bool
         /// Of the last write; nil: there was none.
@@ -196,19 +198,16 @@ struct TransferRun: Sendable {
                 "  /registry/ belongs to Kubernetes, and this write bypasses its API server. Do that only in an emergency"
             )
         }
-        if tally.unleased > 0 {
-            say(
-                "  \(Format.plural(Int64(tally.unleased), "key")) had a lease and get none: they stay for ever."
-                    + (flags.keys.leases ? " How long those leases lasted was not known any more" : " --leases grants it again"))
-        }
-        if tally.detached > 0 { say("  \(Format.plural(Int64(tally.detached), "key")) there had a lease, and lose it") }
+        for note in tally.leaseNotes { say("  " + note) }
     }
 
     private func finish(_ tally: TransferTally, _ examples: Examples?) throws {
         if flags.json {
             return try Say.json(
                 Summary(
-                    cluster: cluster.name, added: tally.added, changed: tally.changed, removed: tally.removed, unchanged: tally.same, kept: tally.kept, bytes: tally.writtenBytes,
+                    cluster: cluster.name, added: tally.added, changed: tally.changed, removed: tally.removed,
+                    unchanged: tally.same, kept: tally.kept,
+                    expiring: tally.expiring, madePermanent: tally.madePermanent, bytes: tally.writtenBytes,
                     dryRun: flags.isRehearsal, revision: tally.revision > 0 ? tally.revision : nil))
         }
         if flags.isRehearsal { return describe(tally, examples) { Say.out($0) } }

@@ -78,12 +78,11 @@ struct KeyExport: SessionPart {
             sink = TextSink(format, try DumpOutput(full, replaces: false, offersFlag: false))
         }
         let report = try await dump.run(client, into: sink) { _ in }
-        let mixed = report.turns.isEmpty ? "" : ", not all of one revision: the cluster was compacted during the export"
         var count = Format.plural(Int64(report.keys), "key")
         if case .keys(let names) = keys, report.keys < names.count {
             count = "only \(Format.count(report.keys)) of \(Format.plural(Int64(names.count), "key"))"
         }
         if revision != .zero { count += " of rev \(Format.count(revision))" }
-        return .succeeded("\(count) exported to \(Paths.abbreviated(path)) (\(Format.bytes(report.bytes))\(mixed))")
+        return .succeeded("\(count) exported to \(Paths.abbreviated(path)) (\(Format.bytes(report.bytes)))")
     }
 }

@@ -3,15 +3,13 @@ import Client
 import QuarterdeckModel
 import QuarterdeckSystem
 
-/// Takes keys out of a cluster.
+/// Takes keys out of a cluster, all as they were at one revision.
 package struct ClusterDump: Sendable {
     /// Disjoint and ascending.
     package var ranges: [KeyBounds]
     package var filter: KeyFilter?
     /// As the keys were then; `.zero`: now.
     package var revision = Revision.zero
-    /// Fail rather than have keys of two revisions in one dump.
-    package var needsOneRevision = false
 
     package struct Report: Hashable, Sendable {
         package var keys = 0
@@ -19,7 +17,6 @@ package struct ClusterDump: Sendable {
         package var bytes = 0
         package var cluster: UInt64 = 0
         package var revision: Int64 = 0
-        package var turns: [DumpEnd.Turn] = []
         /// How often the beginning was thrown away, since its revision was compacted.
         package var restarts = 0
         package var leased = 0
@@ -33,7 +30,7 @@ package struct ClusterDump: Sendable {
 
     package init(ranges: [KeyBounds]) { self.ranges = ranges }
 
-    /// A compaction while keys are read takes the rest of them away. The dump then begins again so many times, if it can; after that it goes on.
+    /// How often the dump starts again after a compaction of its revision, if its sink allows that. Then it fails.
     private static let restartLimit = 2
 
     /// What all keys begin with, up to a slash: a tree of files leaves it out. Where everything is asked for, the cluster tells.
@@ -68,8 +65,6 @@ package struct ClusterDump: Sendable {
         var readCount = 0
         var leases = LeaseTerms(client)
         var hasBegun = false
-        /// The next key is the first of another revision.
-        var isTurning = false
         func begin() throws {
             if hasBegun { return }
             hasBegun = true
@@ -89,17 +84,13 @@ package struct ClusterDump: Sendable {
                     throw CommandFailure(description: "revision \(pages.revision.rawValue) was compacted: the cluster has forgotten it")
                 }
                 if sink.canStartOver, report.restarts < ClusterDump.restartLimit { return false }
-                guard !needsOneRevision else {
-                    throw CommandFailure(
-                        description: "revision \(pages.revision.rawValue) was compacted while its keys were read. Nothing was written; try again, or leave out --one-revision")
-                }
-                pages.turn()
-                isTurning = true
-                continue
+                throw CommandFailure(
+                    description: "the cluster compacted revision \(pages.revision.rawValue) while its keys were read. "
+                        + (sink.canStartOver
+                            ? "Nothing was written: try again, or name fewer keys"
+                            : "The output is incomplete: try again, or write to a file with --output"))
             }
             try begin()
-            if isTurning { report.turns.append(DumpEnd.Turn(key: page[0].key, revision: pages.revision.rawValue)) }
-            isTurning = false
             let chosen = page.passing(filter)
             let terms = try await leases.seconds(of: chosen)
             for pair in chosen {
@@ -119,12 +110,12 @@ package struct ClusterDump: Sendable {
         }
         try begin()
         // What the cluster counted at the same revision.
-        guard !report.turns.isEmpty || Int64(readCount) == pages.counted else {
+        guard Int64(readCount) == pages.counted else {
             throw CommandFailure(
                 description: "the cluster has \(pages.counted) keys there and sent \(readCount): the dump is not whole")
         }
         try Task.checkCancellation()
-        try sink.finish(DumpEnd(keys: report.keys, turns: report.turns))
+        try sink.finish(DumpEnd(keys: report.keys))
         return true
     }
 }

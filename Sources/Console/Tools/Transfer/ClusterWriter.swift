@@ -21,16 +21,23 @@ package struct TransferTally: Hashable, Sendable {
     package var kept = 0
     /// Of keys and values that were written.
     package var writtenBytes = 0
-    /// Keys that had a lease where they come from and get none.
-    package var unleased = 0
-    /// Keys that had a lease where they arrive and lose it, since they are written without one.
-    package var detached = 0
+    /// Keys that have a lease afterwards.
+    package var expiring = 0
+    /// Keys that are written without the lease that they have at the source or at the destination.
+    package var madePermanent = 0
     /// Of the last write.
     package var revision: Int64 = 0
 
     package var effect: WriteEffect { WriteEffect(added: added, overwritten: changed, removed: removed) }
     package var arrived: Int { added + changed + same + kept }
     package var writes: Int { added + changed + removed }
+
+    /// One sentence for the keys that will expire, and one for those that lose a lease.
+    package var leaseNotes: [String] {
+        let (keys, others) = (Format.plural(Int64(expiring), "key"), Format.plural(Int64(madePermanent), "key"))
+        return (expiring > 0 ? ["\(keys) with a lease will expire, unless a client renews that"] : [])
+            + (madePermanent > 0 ? ["\(others) had a lease, and will be permanent"] : [])
+    }
 
     package mutating func count(_ change: TransferChange) {
         switch change {
@@ -57,8 +64,8 @@ package final class ClusterWriter {
         package var keepsExisting = false
         /// Fail where a key has another value: another client wrote it after the plan was made.
         package var onlyAdds = false
-        /// Grant each lease again, with the same ID, so that whoever renews it goes on doing so.
-        package var grantsLeases = false
+        /// Grant each lease again, with the same ID, so that its owner can renew it. False: keys become permanent.
+        package var keepsLeases = true
         /// Keys in here that do not arrive are removed. Disjoint and ascending; keys have to arrive in order then.
         package var removesIn: [KeyBounds] = []
         package var pace = Pace()
@@ -98,6 +105,8 @@ package final class ClusterWriter {
     /// etcd takes requests of 1.5 MiB, with all that is in them. Small ones also keep others from waiting long.
     private static let batchLimitBytes = 1 << 20
     private static let leaseMemory = 100_000
+    /// How often one transaction has its leases granted again. Only another client would end them that fast.
+    private static let expiryLimit = 3
 
     /// - Parameter told: hears of every key, once it is certain what happened to it.
     package init(_ client: EtcdClient, _ order: Order, told: @escaping (TransferChange, [UInt8]) -> Void = { _, _ in }) {
@@ -151,6 +160,7 @@ package final class ClusterWriter {
         var first: [TransferChange]?
         var rest = Duration.zero
         var conflicts = 0
+        var expiries = 0
         var since: ContinuousClock.Instant?
         var mayBeWritten = false
         while true {
@@ -182,7 +192,7 @@ package final class ClusterWriter {
                     throw CommandFailure(description: "\(KeyNotation.drawn(records[index].key)) has another value by now. Start the command again to see what would change")
                 }
                 if !order.isRehearsal, !wanted.isEmpty {
-                    let puts = try await puts(of: wanted.map { records[$0] })
+                    let puts = try await puts(of: wanted.map { (records[$0], present[$0]) })
                     // One key that somebody writes all the time has to be written at some time.
                     let isGuarded = records.count > 1 || conflicts < 8 || order.keepsExisting
                     let guards = wanted.map { Comparison(.single(Key(records[$0].key)), .equal, .modRevision(present[$0]?.modRevision ?? .zero)) }
@@ -200,6 +210,11 @@ package final class ClusterWriter {
                 for (index, record) in records.enumerated() { note(meanings[index], record, present[index]) }
                 if rest > .zero { try await Task.sleep(for: rest) }
                 return
+            } catch let error as EtcdError where error.isService(.leaseNotFound) && expiries < Self.expiryLimit {
+                // A lease of earlier keys has expired during this transfer.
+                expiries += 1
+                granted.subtract(records.map { Self.id($0.lease) })
+                mayBeWritten = false
             } catch let error as EtcdError {
                 if TransactionLimit.isExceeded(error) {
                     guard records.count > 1 else { throw refusal(error, records[0]) }
@@ -246,7 +261,7 @@ package final class ClusterWriter {
     /// Writes keys that do not exist, all of them or none.
     /// - Returns: nil: it is done. Else what there is.
     private func writeNew(_ records: [TransferRecord], rest: inout Duration) async throws -> [KeyValue?]? {
-        let puts = try await puts(of: records)
+        let puts = try await puts(of: records.map { ($0, nil) })
         let began = ContinuousClock.now
         let result = try await send(
             Transaction(
@@ -272,7 +287,8 @@ package final class ClusterWriter {
 
     private func change(_ record: TransferRecord, _ present: KeyValue?) -> TransferChange {
         guard let present else { return .added }
-        let isSame = present.value == record.value && (!hasLease(record) || present.lease == ClusterWriter.id(record.lease))
+        let isSame =
+            present.value == record.value && (!order.keepsLeases || present.lease == lease(of: record, over: present))
         return isSame ? .same : order.keepsExisting ? .kept : .changed
     }
 
@@ -280,8 +296,14 @@ package final class ClusterWriter {
         tally.count(change)
         if change == .added || change == .changed {
             tally.writtenBytes += record.key.count + record.value.count
-            if record.lease != .none, !hasLease(record) { tally.unleased += 1 }
-            if let present, present.lease != .none, !hasLease(record) { tally.detached += 1 }
+            let hadLease: Bool = record.lease != .none || present?.lease ?? .none != .none
+            if lease(of: record, over: present) != .none {
+                tally.expiring += 1
+            } else if hadLease {
+                tally.madePermanent += 1
+            }
+        } else if let present, present.lease != .none {
+            tally.expiring += 1
         }
         told(change, record.key)
     }
@@ -313,16 +335,22 @@ package final class ClusterWriter {
 
     // MARK: Leases
 
-    private func hasLease(_ record: TransferRecord) -> Bool { order.grantsLeases && record.lease != .none && record.leaseSeconds != nil }
+    /// The lease that a key gets. A live key keeps its own, which its owner renews, unless the source has it permanent.
+    private func lease(of record: TransferRecord, over present: KeyValue?) -> LeaseID {
+        guard order.keepsLeases, !record.isPermanent else { return .none }
+        if let present, present.lease != .none { return present.lease }
+        return record.lease == .none ? .none : Self.id(record.lease)
+    }
 
     /// Servers do not take negative IDs well.
     private static func id(_ lease: LeaseID) -> LeaseID { LeaseID(max(1, lease.rawValue & .max)) }
 
     /// Grants their new leases first, in one round trip.
-    private func puts(of records: [TransferRecord]) async throws -> [Transaction.Operation] {
+    private func puts(of keys: [(record: TransferRecord, present: KeyValue?)]) async throws -> [Transaction.Operation] {
         var new: [LeaseID: Int64] = [:]
-        for record in records where hasLease(record) && !granted.contains(Self.id(record.lease)) {
-            new[Self.id(record.lease)] = record.leaseSeconds
+        for (record, present) in keys {
+            guard case let id = lease(of: record, over: present), id != .none, id != present?.lease else { continue }
+            if !granted.contains(id) { new[id] = record.leaseSeconds ?? TransferRecord.unknownLeaseSeconds }
         }
         _ = try await new.concurrentMap(width: operations) { [client] id, seconds in
             do {
@@ -333,7 +361,7 @@ package final class ClusterWriter {
         }
         if granted.count >= Self.leaseMemory { granted = [] }
         granted.formUnion(new.keys)
-        return records.map { .put(PutCommand($0.key, $0.value, lease: hasLease($0) ? Self.id($0.lease) : .none)) }
+        return keys.map { .put(PutCommand($0.key, $0.value, lease: lease(of: $0, over: $1))) }
     }
 
     // MARK: Removing

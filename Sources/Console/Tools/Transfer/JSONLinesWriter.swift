@@ -36,17 +36,7 @@ struct JSONLinesWriter: RecordWriter {
     }
 
     func end(_ end: DumpEnd, _ text: inout [UInt8]) {
-        text += "{\"end_of_dump\":true,\"keys\":\(end.keys)".utf8
-        if !end.turns.isEmpty {
-            text += ",\"other_revisions\":[".utf8
-            for (index, turn) in end.turns.enumerated() {
-                text += (index > 0 ? ",{" : "{").utf8
-                JSONField.field("from_key", turn.key, &text)
-                text += ",\"revision\":\(turn.revision)}".utf8
-            }
-            text += "]".utf8
-        }
-        text += "}\n".utf8
+        text += "{\"end_of_dump\":true,\"keys\":\(end.keys)}\n".utf8
     }
 }
 

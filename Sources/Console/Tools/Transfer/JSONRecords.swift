@@ -267,7 +267,7 @@ final class JSONRecords: RecordSource {
         if fields.isEnd {
             if isOpen, let count = fields.count { account.compare(count, with: intake.keys - keysBefore) }
             if account.head == nil, let count = fields.count { earlyEnd = (count, intake.keys) }
-            if fields.turns { account.notes.append("not all of its keys are of one revision: the last line says which") }
+            if fields.turns { account.markMixed() }
             isOpen = false
             return nil
         }

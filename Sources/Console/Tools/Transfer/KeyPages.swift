@@ -38,7 +38,7 @@ package struct KeyPages {
         left = ranges.reversed()
     }
 
-    /// nil: that was all. Throws `ServiceError.compacted` when the revision is gone. Then `turn` goes on with the newest one.
+    /// nil: that was all. Throws `ServiceError.compacted` when the revision is gone.
     package mutating func next() async throws -> [KeyValue]? {
         while let range = left.last {
             if range.isOneKey, isAtBeginning, revision != .zero, cluster != 0 {
@@ -80,7 +80,4 @@ package struct KeyPages {
         counted += Int64(found.count)
         return found
     }
-
-    /// The revision was compacted: what is left is read as it is now.
-    package mutating func turn() { revision = .zero }
 }

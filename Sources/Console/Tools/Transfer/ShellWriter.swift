@@ -15,22 +15,22 @@ struct ShellWriter: RecordWriter {
             """
             # Keys of etcd cluster \(String(head.cluster, radix: 16)) at revision \(head.revision). Run these lines with: sh -e FILE
             # etcdctl finds the cluster by its variables, such as ETCDCTL_ENDPOINTS.
-            # Such lines cannot carry leases (the keys will stay), revisions and versions, or one moment for all keys: each line is a write of its own.
+            # Each line is a write of its own, with a new revision. Keys with a lease get a new one, and expire with it.
 
             """.utf8
     }
 
     func end(_ end: DumpEnd, _ text: inout [UInt8]) {
-        for turn in end.turns { text += "# From \(KeyNotation.write(turn.key)) on, the keys are as they were at revision \(turn.revision).\n".utf8 }
         text += "# End: \(end.keys) keys\n".utf8
     }
 
     func record(_ record: TransferRecord, _ text: inout [UInt8]) {
+        let lease: String = grant(record, &text)
         guard KeyNotation.isVisible(record.key) else {
             // No argument has a zero byte, and no other byte should do anything to the terminal that shows the file: a transaction comes by
             // standard input, in Go's quotes. No comparisons, this call, no call for the other case.
             let isFlag = record.key.first == ShellWriter.dash || record.value.first == ShellWriter.dash
-            text += (isFlag ? "printf '%s\\n' '' 'put -- " : "printf '%s\\n' '' 'put ").utf8
+            text += "printf '%s\\n' '' 'put \(lease.isEmpty ? "" : "'\(lease)' ")\(isFlag ? "-- " : "")".utf8
             ShellWriter.goQuoted(record.key, &text)
             text.append(UInt8(ascii: " "))
             ShellWriter.goQuoted(record.value, &text)
@@ -48,14 +48,27 @@ struct ShellWriter: RecordWriter {
             text += " | ".utf8
         }
         let isArgument = isText && record.value.count <= ShellWriter.argumentBytes
+        text += (lease.isEmpty ? "etcdctl put " : "etcdctl put \(lease) ").utf8
         // What begins like a flag is none.
-        text += (record.key.first == ShellWriter.dash || isArgument && record.value.first == ShellWriter.dash ? "etcdctl put -- " : "etcdctl put ").utf8
+        if record.key.first == ShellWriter.dash || isArgument && record.value.first == ShellWriter.dash {
+            text += "-- ".utf8
+        }
         ShellText.append(record.key, to: &text)
         if isArgument {
             text.append(UInt8(ascii: " "))
             ShellText.append(record.value, to: &text)
         }
         text.append(10)
+    }
+
+    /// Adds a line that grants the key's lease, unless an earlier line has done so.
+    /// - Returns: the flag of the put, as a word of the shell. Empty for a permanent key.
+    private func grant(_ record: TransferRecord, _ text: inout [UInt8]) -> String {
+        guard record.lease != .none else { return "" }
+        let name: String = "lease_" + String(UInt64(bitPattern: record.lease.rawValue), radix: 16)
+        let seconds: Int64 = record.leaseSeconds ?? TransferRecord.unknownLeaseSeconds
+        text += ": \"${\(name):=$(etcdctl lease grant \(seconds) | cut -d' ' -f2)}\"\n".utf8
+        return "--lease=\"${\(name):?}\""
     }
 
     /// Text of which nothing is lost between quotes, also when the file is opened and saved.

@@ -90,10 +90,10 @@ package final class TransferFile: Sendable {
     /// What comes through a pipe is read more than once: to check it, to say what will change, and to write. It waits in a file without a name.
     private static func kept(_ pipe: Int32) throws(CommandFailure) -> Int32 {
         defer { close(pipe) }
-        var template = Array(temporaryFolder().joined(path: "quarterdeck-load-XXXXXX").utf8CString)
-        let file = mkstemp(&template)
-        guard file >= 0 else { throw CommandFailure(description: "a temporary file: \(String(cString: strerror(errno)).lowercased())") }
-        unlink(template)
+        let file: Int32
+        do { file = try Spool.makeUnnamedFile(in: temporaryFolder()) } catch {
+            throw CommandFailure(description: "a temporary file in \(error)")
+        }
         var piece = [UInt8](repeating: 0, count: 256 << 10)
         while true {
             var waiting = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)

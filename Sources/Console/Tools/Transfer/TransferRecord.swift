@@ -18,6 +18,12 @@ package struct TransferRecord: Hashable, Sendable {
         self.key = key
         self.value = value
     }
+
+    /// The TTL of a lease whose own is not known. Its keys were never meant to stay, and its owner can renew it.
+    package static let unknownLeaseSeconds: Int64 = 60
+
+    /// The source has the key's metadata, so a key without a lease is permanent there. A map says nothing of leases.
+    var isPermanent: Bool { lease == .none && modRevision > 0 }
 }
 
 /// What a dump says before its keys.
@@ -31,7 +37,7 @@ package struct DumpHead: Hashable, Sendable {
 
     package var version = Version.whole
     package var cluster: UInt64
-    /// All keys are as they were then, unless `DumpEnd` says something else.
+    /// All keys are as they were then.
     package var revision: Int64
     /// The requested ranges. They had no other keys. Empty in a filtered dump.
     package var ranges: [KeyBounds]
@@ -45,19 +51,9 @@ package struct DumpHead: Hashable, Sendable {
 
 /// What a dump says behind its keys. Without it, it is not whole.
 package struct DumpEnd: Hashable, Sendable {
-    /// The keys from this one on are as they were at another revision: the one before was compacted while they were read.
-    package struct Turn: Hashable, Sendable {
-        package var key: [UInt8]
-        package var revision: Int64
-    }
+    package var keys: Int
 
-    package var keys = 0
-    package var turns: [Turn] = []
-
-    package init(keys: Int = 0, turns: [Turn] = []) {
-        self.keys = keys
-        self.turns = turns
-    }
+    package init(keys: Int = 0) { self.keys = keys }
 }
 
 /// Where keys come from, one by one.
@@ -91,6 +87,11 @@ package struct SourceAccount: Hashable, Sendable {
     mutating func markFiltered() {
         let doubt = Doubt(.fewerKeys, stops: .removals, "the dump has only the keys that matched a filter")
         if !doubts.contains(doubt) { doubts.append(doubt) }
+    }
+
+    /// Before 2.0, a dump continued at a newer revision after a compaction, and noted that at its end.
+    mutating func markMixed() {
+        doubts.append(Doubt(.mixed, stops: .writes, "the dump's keys are of several revisions, which its end names"))
     }
 
     /// The last line of a dump is missing.

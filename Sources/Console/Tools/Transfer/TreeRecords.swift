@@ -25,6 +25,9 @@ final class TreeRecords: RecordSource {
     let line = 0
     private var intake = RecordIntake(nil)
     private var left = 0
+    /// By the key without the prefix of all keys.
+    private var leases: [[UInt8]: (id: LeaseID, seconds: Int64)] = [:]
+    private var baseCount = 0
 
     /// - Parameter base: what all keys begin with; nil: as the tree says.
     init(_ path: String, base: [UInt8]?) throws(RecordFault) {
@@ -41,6 +44,7 @@ final class TreeRecords: RecordSource {
             account.doubts.append(Doubt(.slash, stops: .writes, "--below \(name) has no slash at its end, so its keys would begin like \(name)name: write \(name)/"))
         }
         guard let base = base ?? found else { throw RecordFault("nothing says what its keys begin with: give it with --below, such as --below /app/") }
+        baseCount = base.count
         try enter(Folder(path: path, key: base))
     }
 
@@ -55,8 +59,26 @@ final class TreeRecords: RecordSource {
         } else if !name.hasPrefix("below") {
             throw RecordFault("\(FileNames.note): \"below\" is missing")
         }
+        try readLeases(scanner)
         guard name.hasSuffix("_base64") else { return text }
         do throws(RecordFault) { return try RecordIntake.decoded(text, nil) } catch { throw RecordFault("\(FileNames.note): \(error)") }
+    }
+
+    private func readLeases(_ scanner: JSONScanner) throws(RecordFault) {
+        let comma = UInt8(ascii: ",")
+        guard try scanner.take(comma), try scanner.text() == Array("leases".utf8) else { return }
+        for sign in ":[".utf8 { try scanner.expect(sign) }
+        repeat {
+            try scanner.expect(UInt8(ascii: "["))
+            let name: [UInt8] = try RecordIntake.decoded(scanner.text(), nil)
+            try scanner.expect(comma)
+            guard let id: UInt64 = Hexadecimal.number(try scanner.text()) else {
+                throw RecordFault("\(FileNames.note): the ID of a lease is not hexadecimal")
+            }
+            try scanner.expect(comma)
+            leases[name] = (LeaseID(Int64(bitPattern: id)), try scanner.integer("a lease's TTL"))
+            try scanner.expect(UInt8(ascii: "]"))
+        } while try scanner.take(comma)
     }
 
     private func enter(_ folder: Folder) throws(RecordFault) {
@@ -110,7 +132,14 @@ final class TreeRecords: RecordSource {
                 continue
             }
             let value = try TreeRecords.value(path)
-            do throws(RecordFault) { return try intake.record(.bytes(key), .bytes(value), line: nil) } catch { throw TreeRecords.fault(path, error.reason) }
+            var record: TransferRecord
+            do throws(RecordFault) { record = try intake.record(.bytes(key), .bytes(value), line: nil) } catch {
+                throw TreeRecords.fault(path, error.reason)
+            }
+            if !leases.isEmpty, let (id, seconds) = leases[Array(key[baseCount...])] {
+                (record.lease, record.leaseSeconds) = (id, seconds > 0 ? seconds : nil)
+            }
+            return record
         }
         return nil
     }

@@ -13,6 +13,8 @@ package final class TreeSink: DumpSink {
     private var folders: [String] = []
     private var head: DumpHead?
     private var isOver = false
+    /// For each key with a lease, a JSON list of its name without `base` in base64, the lease's ID and its TTL.
+    private var leases: [String] = []
 
     package let canStartOver = true
 
@@ -62,6 +64,10 @@ package final class TreeSink: DumpSink {
             folders = way
         }
         try write(record.value, to: part + "/" + names.joined(separator: "/"), for: record.key)
+        guard record.lease != .none else { return }
+        let name: String = Data(record.key[base.count...]).base64EncodedString()
+        let id = String(UInt64(bitPattern: record.lease.rawValue), radix: 16)
+        leases.append("[\"\(name)\",\"\(id)\",\(record.leaseSeconds ?? 0)]")
     }
 
     private func makeFolder(_ name: String, for key: [UInt8]) throws(CommandFailure) {
@@ -93,7 +99,7 @@ package final class TreeSink: DumpSink {
             try FileManager.default.removeItem(atPath: part)
             try FileManager.default.createDirectory(atPath: part, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
         } catch { throw CommandFailure(description: "\(Paths.abbreviated(part)): \(error.fileReason)") }
-        folders = []
+        (folders, leases) = ([], [])
     }
 
     package func finish(_ end: DumpEnd) throws(CommandFailure) {
@@ -101,6 +107,7 @@ package final class TreeSink: DumpSink {
         var text: [UInt8] = Array("{".utf8)
         // Programs without filters read only this field, and refuse a name that does not begin with "below".
         JSONField.field(head?.version == .filtered ? "filtered_below" : "below", base, &text)
+        if !leases.isEmpty { text += ",\"leases\":[\(leases.joined(separator: ","))]".utf8 }
         text += "}\n".utf8
         if let head { JSONLinesWriter().head(head, &text) }
         JSONLinesWriter().end(end, &text)

@@ -241,7 +241,7 @@ final class YAMLRecords: RecordSource {
             guard let count = Int64(text) else { throw RecordFault("the file ends in the middle: it is not whole", line: line) }
             if isOpen { account.compare(count, with: intake.keys - keysBefore) }
             isOpen = false
-        case "other_revisions": account.notes.append("not all of its keys are of one revision: the last lines say which")
+        case "other_revisions": account.markMixed()
         default:
             throw RecordFault(
                 "\(Shown.text(Array(name.utf8))) is unknown here; if each name is a key, add --format map", line: line)

@@ -32,12 +32,5 @@ struct YAMLWriter: RecordWriter {
 
     func end(_ end: DumpEnd, _ text: inout [UInt8]) {
         text += "end_of_dump: \(end.keys)\n".utf8
-        if end.turns.isEmpty { return }
-        text += "other_revisions:\n".utf8
-        for turn in end.turns {
-            text += "- from_key: ".utf8
-            YAMLString.appendValue(turn.key, indent: 4, &text)
-            text += "  revision: \(turn.revision)\n".utf8
-        }
     }
 }
