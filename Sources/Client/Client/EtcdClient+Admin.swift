@@ -124,6 +124,7 @@ extension EtcdClient {
     /// Any unary call with the messages of the Wire module.
     public func call<Response: ProtobufMessage>(_ method: MethodID, _ request: some ProtobufMessage, _: Response.Type,
                                                       _ options: CallOptions = CallOptions()) async throws -> Response {
+        try core.configuration.keyGuard?.check(message: request)
         let answer = try await unary(method, request.encoded(), options: options)
         do {
             return try Response(decoding: answer)

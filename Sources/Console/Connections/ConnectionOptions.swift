@@ -25,7 +25,7 @@ package struct ConnectionOptions: Hashable, Sendable {
     package var metricsEndpoints: [Endpoint] = []
     /// In the notation of `--alert-levels`. nil: those of `QUARTERDECK_ALERT_LEVELS`, or the defaults.
     package var alertLevels: String?
-    /// The console, `dump`, `load` and `copy` use only the keys that begin with it.
+    /// The console, `ctl`, `dump`, `load` and `copy` use only the keys that begin with it.
     package var prefix: Key?
     /// The command that attaches to the member on this machine, in case the default endpoint fails.
     var localCommand: String?

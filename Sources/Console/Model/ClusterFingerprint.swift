@@ -104,7 +104,10 @@ extension ClusterFingerprint {
         return own.union(advertised.filter { isDirect || !isLocal($0) })
     }
 
-    private static func isLocal(_ address: String) -> Bool { address.hasPrefix("localhost:") }
+    /// Whether one of `addresses` means another server on each machine.
+    package static func isLocal(_ address: String) -> Bool {
+        ["localhost:", "unix:", "unixs:"].contains(where: address.hasPrefix)
+    }
 
     private static func address(of endpoint: Endpoint) -> String {
         guard case .tcp(let host, let port) = endpoint.address else { return endpoint.text }

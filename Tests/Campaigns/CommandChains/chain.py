@@ -15,6 +15,8 @@ from .shell import COMMAND_SECONDS, Shell, printed
 
 DUMPS = {"json": ".jsonl", "yaml": ".yaml", "files": "/", "etcdctl": ".sh"}
 
+STANDARD_BUMP = 1_000_000_000
+
 
 def release(etcd: Engine) -> tuple[int, ...]:
     return tuple(map(int, re.findall(r"\d+", etcd.name)[:3]))
@@ -126,11 +128,11 @@ class Chain:
         self.step("advice")
         engine = self.use(able[0])
         restore = re.findall(r"^  ((?:etcdutl|quarterdeck) .*)", text, re.M)[0]
-        usual_flags = re.findall(r"(--data-dir .*) --bump-revision", restore)[0]
+        usual_flags = re.findall(r"(--data-dir .*?)(?: --bump-revision|$)", restore)[0]
         serve = f"{'etcd' if engine.is_etcd else 'quarterdeck serve'} {usual_flags}"
         self.shell.run(restore)
         directory = re.findall(r"--data-dir (\S+)", serve)[0]
-        self.adopt_restored(Cluster(self.shell, engine, directory, old.has_login).serve(serve), text, 1_000_000_000)
+        self.adopt_restored(Cluster(self.shell, engine, directory, old.has_login).serve(serve), text, STANDARD_BUMP)
 
     def snapshot(self) -> None:
         self.end_writes("NOSPACE", "CORRUPT")
@@ -166,10 +168,7 @@ class Chain:
             process.terminate()
             process.wait(COMMAND_SECONDS)
             self.shell.transcript += printed(output).splitlines()
-        # An earlier cluster of the chain may have had this ID on other ports. A warning about its timeline is right.
-        foreign = rf"warning: timeline (?!{timeline})\S+ is of \S+ which has the same ID and other addresses"
-        text = re.sub(foreign, "", printed(output))
-        self.expect(not re.search("FAILED|error:|warning:", text), f"backup run: {printed(output)}")
+        self.expect(not re.search("FAILED|error:|warning:", printed(output)), f"backup run: {printed(output)}")
         self.restore_backup(timeline, has_deltas=True)
 
     def restore_backup(self, timeline: str, has_deltas: bool = False) -> None:
@@ -181,7 +180,9 @@ class Chain:
         else:
             text = self.shell.run(f"{line} --data-dir {name}")
             new = self.serve(self.use(self.engines.node), name, self.cluster.has_login)
-            self.adopt_restored(new, text, 0, has_deltas)
+            # It also gets above the other timelines of the target.
+            raised = int(re.findall(r"continues at revision (\d+)", text)[0])
+            self.adopt_restored(new, text, max(STANDARD_BUMP, raised - self.before.revision), has_deltas)
 
     def restore(self, file: str, writer: Engine, has_deltas: bool = False) -> None:
         status = json.loads(self.shell.run(f"quarterdeck snapshot status {file} -w json"))
@@ -193,11 +194,13 @@ class Chain:
             new = self.play(engine, file, self.cluster.has_login)
             self.adopt_restored(new, new.greeting, 0, has_deltas)
             return
-        bump = self.random.choice([0, 0, 1000, 1_000_000_000]) if can_bump(engine) else 0
+        bump = self.random.choice([0, 0, 1000, STANDARD_BUMP]) if can_bump(engine) else 0
         self.step("restore with a bump" if bump else "restore")
         tool = "etcdutl" if engine.is_etcd else self.random.choice(["quarterdeck", "quarterdeck utl"])
         directory = self.shell.new_name("data")
         flags = f"--bump-revision {bump} --mark-compacted" if bump else ""
+        if tool == "quarterdeck":
+            flags = "" if bump == STANDARD_BUMP else flags or "--bump-revision 0"
         text = self.shell.run(f"{tool} snapshot restore {file} --data-dir {directory} {flags}")
         new = self.serve(engine, directory, self.cluster.has_login)
         self.adopt_restored(new, None if engine.is_etcd else text, bump, has_deltas)
@@ -235,17 +238,19 @@ class Chain:
         form = self.step(*(f"dump {name}" for name in DUMPS)).split()[1]
         file = self.shell.new_name("dump", DUMPS[form])
         self.cluster.run(f"quarterdeck dump -o {file}")
-        flags = self.random.choice(["", "--leases"]) if form in ("json", "yaml") else ""
+        flags = self.random.choice(["", "--no-leases"]) if form != "etcdctl" else ""
         if form != "etcdctl" and self.random.randrange(3) == 0:
             new = self.play(self.choose_engine(), f"{file} {flags}")
         else:
             new = self.start_empty()
             new.run(f"sh -e {file}" if form == "etcdctl" else f"quarterdeck {self.step('load')} {file} --yes {flags}")
-        self.adopt_loaded(new, flags)
+        # A shell dump grants leases with new IDs.
+        self.adopt_loaded(new, "--no-leases" if form == "etcdctl" else flags)
 
     def copy(self) -> None:
         self.end_writes("NOSPACE")
-        flags = self.random.choice(["", "--leases"]) + (f" --from-user {ROOT_LOGIN}" if self.cluster.has_login else "")
+        flags = self.random.choice(["", "--no-leases"])
+        flags += f" --from-user {ROOT_LOGIN}" if self.cluster.has_login else ""
         # `copy` cannot distinguish two new clusters with the same flags.
         if self.random.randrange(2) or self.before.revision == 1:
             new = self.play(self.choose_engine(), f"{self.cluster.endpoint} {flags}")
@@ -257,5 +262,5 @@ class Chain:
 
     def adopt_loaded(self, new: Cluster, flags: str) -> None:
         self.replace_cluster(new)
-        names = ["value", "lease"] if "--leases" in flags else ["value"]
+        names = ["value"] if "--no-leases" in flags else ["value", "lease"]
         self.expect_equal("keys", self.before.fields(*names), new.read().fields(*names))

@@ -62,6 +62,18 @@ import Testing
         #expect(deletedAtStart() == (hasAllParts ? [merged] : []))
     }
 
+    @Test func aMissingDeltaFailsTheRestoreAndTheVerification() throws {
+        target.files[deltas[0].description] = nil
+        let scratch = try Scratch()
+        let refusal = try #require(throws: (any Error).self) {
+            try Restore.run(.newest, from: target, coding: coding, to: scratch.file("out"), StopSign())
+        }
+        #expect("\(refusal)".contains("lacks revisions 7 to 11"))
+        let line = Catalogue(names: Array(target.files.keys)).lines[0]
+        let verification = Verification(target, coding: coding, work: try WorkFolder(in: scratch.path))
+        #expect(try verification.run(line, line.fulls[0], StopSign()).map(\.result).contains(.failed))
+    }
+
     @Test func aRestoreTouchesNoFileButItsOwn() throws {
         struct Refused: Error {}
         let scratch = try Scratch()

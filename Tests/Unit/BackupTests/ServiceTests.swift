@@ -26,14 +26,19 @@ private final class Bed: Sendable {
         try await client.put("ready", "yes", options: CallOptions(timeout: .seconds(30)))
     }
 
-    func service(_ target: any BackupTarget, key: BackupKey? = nil, _ change: (inout BackupOptions) -> Void = { _ in }) -> BackupService {
+    func service(
+        _ target: any BackupTarget, key: BackupKey? = nil, machine: String? = nil,
+        _ change: (inout BackupOptions) -> Void = { _ in }
+    ) -> BackupService {
         var options = BackupOptions()
         options.deltaEveryMilliseconds = 100
         options.workFolder = scratch.path
         options.stateFolder = scratch.file("state")
         change(&options)
         let log = BackupLog { [self] level, text in lines.withLock { $0.append("\(level.rawValue): \(text)") } }
-        return BackupService(ClusterLink(client: client, name: "bed"), to: target, coding: FileCoding(key: key), options: options, log: log)
+        return BackupService(
+            ClusterLink(client: client, name: "bed", tunnel: machine), to: target, coding: FileCoding(key: key),
+            options: options, log: log)
     }
 
     func said(_ text: String) -> Bool { lines.withLock { $0.contains { $0.contains(text) } } }
@@ -170,6 +175,111 @@ private struct Model {
         await bed.client.close()
         await successor.stop()
         withExtendedLifetime(prepared) {}
+    }
+
+    /// The oracle is the cluster's own report after each call.
+    @Test(arguments: [UInt64(1), 2]) func aRevisionHasItsOwnAccountsOrIsRefused(seed: UInt64) async throws {
+        let bed = try await Bed(), target = MemoryTarget()
+        var random = SeededGenerator(seed: seed)
+        let service = bed.service(target) { $0.retention = Retention(fulls: 1) }
+        let run = Task { try await service.run() }
+        try await eventually("a proven backup") { bed.said(": proven") }
+        let path = bed.scratch.file("restored.db")
+        func restored(_ point: RestorePoint) throws -> (revision: Int64, accounts: AccountsVersion) {
+            let outcome = try Restore.run(point, from: target, coding: FileCoding(), to: path, StopSign()).outcome
+            return (outcome.revision, try AccountsVersion(ofSnapshot: path))
+        }
+        var held: [Int64: [AccountsVersion]] = [:], settled: [Int64] = [], revision: Int64 = 2
+        func note() async throws {
+            held[revision, default: []].append(
+                AccountsVersion(revision: try await bed.client.authStatus().authRevision, isEnabled: false))
+        }
+        try await note()
+        for round in 0..<3 {
+            for step in 0..<8 {
+                if step == 0 || Int.random(in: 0..<4, using: &random) == 0 {
+                    try await bed.client.addRole("r\(round)-\(step)")
+                } else {
+                    revision = try await bed.client.put("/k", "\(step)").header.revision.rawValue
+                }
+                try await note()
+            }
+            try await eventually("the newest accounts") {
+                (try? restored(.newest)).map { $0 == (revision, held[revision]!.last!) } == true
+            }
+            // The next change of the accounts follows this revision, which must keep the earlier ones.
+            revision = try await bed.client.put("/k", "settled").header.revision.rawValue
+            try await note()
+            try await eventually("the delta") { (try? restored(.newest))?.revision == revision }
+            settled.append(revision)
+        }
+        run.cancel()
+        try await run.value
+        for (revision, versions) in held {
+            do {
+                let accounts = try restored(.revision(revision)).accounts
+                #expect(
+                    settled.contains(revision) ? accounts == versions[0] : versions.contains(accounts), "\(revision)")
+            } catch {
+                #expect("\(error)".contains("--old-accounts") && !settled.contains(revision), "\(revision): \(error)")
+                _ = try Restore.run(
+                    .revision(revision), takesOldAccounts: true, from: target, coding: FileCoding(), to: path,
+                    StopSign())
+            }
+        }
+        await bed.end()
+    }
+
+    /// Two machines back up their own default etcd to one target, or one machine backs up two.
+    @Test(arguments: [false, true]) func twoClustersWithOneIDAreNeverConfused(haveOneAddress: Bool) async throws {
+        let ports = try TestPorts.free(3), target = MemoryTarget(), stop = StopSign()
+        var timelines: [Timeline] = []
+        for (index, count) in [1, 3].enumerated() {
+            let bed = try await Bed(port: (client: ports[haveOneAddress ? 1 : 1 + index], peer: ports[0]))
+            let service = bed.service(target, machine: haveOneAddress ? "host\(index)" : nil) {
+                $0.retention = Retention(fulls: 2)
+            }
+            for _ in 0..<count {
+                try await bed.client.put("/k", "\(index)")
+                timelines.append(try await service.once { _ in }.name.timeline)
+            }
+            await bed.end()
+        }
+        #expect(Set(timelines.map(\.cluster)).count == 1 && Set(timelines).count == 2)
+        for name in try Retention(fulls: 1).excess(on: target, at: Clock.now(), stop) { try target.delete(name, stop) }
+        #expect(Catalogue(names: Array(target.files.keys)).lines.map(\.fulls.count) == [1, 1])
+        let scratch = try Scratch()
+        func restore(_ point: RestorePoint, _ timeline: Timeline? = nil) throws -> Int64 {
+            try Restore.run(
+                point, timeline: timeline?.description, from: target, coding: FileCoding(), to: scratch.file("f"), stop
+            ).outcome.revision
+        }
+        for point in [RestorePoint.newest, .revision(5), .time(Clock.now().advanced(byMilliseconds: 2_000))] {
+            #expect("\(try #require(throws: (any Error).self) { try restore(point) })".contains("several clusters"))
+        }
+        #expect(try [timelines[0], timelines[1]].map { try restore(.newest, $0) } == [3, 5])
+    }
+
+    @Test func aLostVolumeReplacesNoBackupAndEndsNoEncryption() async throws {
+        let ports = try TestPorts.free(3), target = MemoryTarget(), key = BackupKey(secret: Array(0..<32))
+        for count in [5, 0] {
+            let bed = try await Bed(port: (client: ports[0], peer: ports[1]))
+            for _ in 0..<count { try await bed.client.put("/k", "precious") }
+            let made = try await bed.service(target, key: key).once { _ in }
+            try await eventually("the next second") { made.name.at < Clock.now() }
+            await bed.end()
+        }
+        let later = Clock.now().advanced(byMilliseconds: 86_400_000)
+        #expect(try Retention(milliseconds: 1_000, fulls: 1).excess(on: target, at: later, StopSign()).isEmpty)
+        // A restore with other peer URLs gives the cluster another ID.
+        let restored = try await Bed(port: (client: ports[0], peer: ports[2]))
+        let refusal = try #require(throws: (any Error).self) {
+            try Restore.run(
+                .newest, from: target, coding: FileCoding(key: key), to: restored.scratch.file("f"), StopSign())
+        }
+        #expect("\(refusal)".contains("went back from revision 7 to 2"))
+        await #expect(throws: BrokenFile.self) { try await restored.service(target).once { _ in } }
+        await restored.end()
     }
 
     @Test func aMomentIsExact() async throws {

@@ -3,6 +3,9 @@ import Log
 import PosixDisk
 import QuarterdeckBoltFile
 import QuarterdeckCrypto
+import QuarterdeckPlatform
+import Raft
+import Replica
 import Store
 
 /// A backend's tables as the database file of a real etcd. A copy, key by key: the tables are etcd's buckets.
@@ -48,6 +51,16 @@ package enum SnapshotExport {
         defer { output.close() }
         let size = try write(reader, to: DiskFileSink(output)) { false }
         _ = try appendHash(to: output, at: path, size: size, progress)
+    }
+
+    /// Writes the snapshot of a cluster that has never had a key or a user.
+    package static func saveEmpty(to path: String) throws {
+        let tables = MemoryBackend()
+        // A restore replaces the members and the position, but etcd 3.6 wants to find a term.
+        try tables.commit(ReplicaState.bootstrap([], applied: LogPosition(index: LogIndex(1), term: Term(1))))
+        let file = try AtomicFile(path)
+        try save(tables.makeReader(), into: file.temporaryPath) { _ in }
+        try file.commit()
     }
 
     /// Makes a snapshot of a database of `size` bytes, and syncs it.

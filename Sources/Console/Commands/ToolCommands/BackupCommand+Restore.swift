@@ -17,7 +17,8 @@ extension BackupCommand {
                 """,
             discussion: """
                 The file has etcd's format: etcdutl snapshot restore, quarterdeck snapshot restore and quarterdeck \
-                open read it.
+                open read it. It has the users and roles of that moment, and the history. A data directory gets a \
+                raised revision in place of the history, so that clients read all keys again.
 
                 Example:
                   quarterdeck backup restore --from /var/backups/etcd --at 20m --output old.db
@@ -52,6 +53,10 @@ extension BackupCommand {
             name: .customLong("incomplete"),
             help: "With --replace: overwrite even if the backup is damaged or ends before --at.")
         var takesIncomplete = false
+        @Flag(
+            name: .customLong("old-accounts"),
+            help: "Restore also if users or roles changed, and no full backup has them yet. Keys get the earlier ones.")
+        var takesOldAccounts = false
         @Flag(help: "Print the result as JSON.") var json = false
 
         private struct Summary: Encodable {
@@ -62,6 +67,8 @@ extension BackupCommand {
             var nextChange: String?
             var nextChangeAfter: String?
             var unknownLeases: Int
+            /// Of the data directory.
+            var raisedRevision: Int64?
             var at: String?
             var offset: String?
         }
@@ -96,6 +103,7 @@ extension BackupCommand {
             case .time(let time): return (.time(time), timeline)
             case .back(let count):
                 let catalogue = Catalogue(names: try target.list(stop))
+                try catalogue.requireOneChoice(for: .newest, timeline: timeline, on: target, stop)
                 let newest = try catalogue.plan(for: .newest, timeline: timeline, in: target.title)
                 guard count < newest.reach else {
                     throw CommandFailure(description: "--at -\(count): the backup ends at revision \(newest.reach)")
@@ -112,9 +120,9 @@ extension BackupCommand {
             if let path, !replace, access(path, F_OK) == 0 { throw CommandFailure(description: "\(Paths.abbreviated(path)) exists already (--replace replaces it)") }
             let directory = dataDirectory.map { URL(fileURLWithPath: Paths.expanded($0)).standardizedFileURL.path }
             let work = CommandTask(signals: SignalInbox.install())
-            let replaces = replace
+            let (replaces, takesOldAccounts) = (replace, takesOldAccounts)
             let safeguard = Safeguard(accepted: takesIncomplete ? [.damaged, .incomplete] : [])
-            let (plan, outcome, broken) = try work.run {
+            let (plan, outcome, broken, raised) = try work.run {
                 try await BlockingWork.run { stop in
                     let meter = ProgressLine()
                     defer { meter.clear() }
@@ -122,7 +130,8 @@ extension BackupCommand {
                     let file = path ?? folder!.file("snapshot.db")
                     let (point, timeline) = try Self.locate(phrase, chosen, in: target, stop)
                     let result = try QuarterdeckBackup.Restore.run(
-                        point, timeline: timeline, from: target, coding: coding, to: file, stop
+                        point, timeline: timeline, takesOldAccounts: takesOldAccounts, from: target, coding: coding,
+                        to: file, stop
                     ) {
                         meter.show($0)
                     } mayReplace: { plan, outcome, broken in
@@ -135,21 +144,27 @@ extension BackupCommand {
                             throw CommandFailure(description: "\(refusal): choose another --output, or add --incomplete")
                         }
                     }
+                    var raised: Int64?
                     if let directory {
                         var configuration = NodeConfiguration()
                         configuration.name = "default"
                         configuration.dataDirectory = directory
                         configuration.initialCluster = try NodeConfiguration.parseInitialCluster("default=http://localhost:2380")
                         configuration.initialAdvertisePeerURLs = try NodeURL.list(parsing: "http://localhost:2380")
-                        _ = try SnapshotRestore(path: file, configuration: configuration).run { meter.show($0) }
+                        var restore = SnapshotRestore(path: file, configuration: configuration)
+                        // Clients have seen the newest revision of any timeline, such as that of an earlier restore.
+                        let seen = Catalogue(names: try target.list(stop)).lines.compactMap(\.newest?.reach).max() ?? 0
+                        restore.bumpRevision = RevisionBump.standard + UInt64(max(0, seen - result.outcome.revision))
+                        raised = try restore.run { meter.show($0) }.revision
                     }
                     meter.clear()
                     if let warning = SnapshotAlarms(file).warning { Say.complain(warning) }
-                    return result
+                    return (result.plan, result.outcome, result.broken, raised)
                 }
             }
             for fault in broken { Say.complain("\(fault): restored without it") }
-            try tell(plan, outcome, Paths.abbreviated(path ?? directory!))
+            try tell(plan, outcome, Paths.abbreviated(path ?? directory!), raised: raised)
+            warn(plan, outcome)
         }
 
         /// Why the new file may have less than the person expects.
@@ -161,7 +176,9 @@ extension BackupCommand {
             return doubts
         }
 
-        private func tell(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ place: String) throws {
+        private func tell(
+            _ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome, _ place: String, raised: Int64?
+        ) throws {
             let at: Moment? = if case .time(let moment) = plan.point { moment } else { nil }
             if json {
                 return try Say.json(
@@ -169,9 +186,11 @@ extension BackupCommand {
                         revision: outcome.revision, output: place, bytes: outcome.bytes, lastChange: outcome.lastChange.map(Format.iso),
                         nextChange: outcome.nextChange.map { Format.iso($0.at) },
                         nextChangeAfter: outcome.nextChange.map { Format.iso($0.since) }, unknownLeases: outcome.unknownLeases,
-                        at: at.map(Format.iso), offset: at.map { Format.offset($0, zone: Clock.timeZone) }))
+                        raisedRevision: raised, at: at.map(Format.iso),
+                        offset: at.map { Format.offset($0, zone: Clock.timeZone) }))
             }
             Say.out("revision \(outcome.revision) restored to \(place) (\(Format.bytes(Int(outcome.bytes))))")
+            if let raised { Say.out("the member continues at revision \(raised), so that clients read all keys again") }
             if let at { Say.out("--at was read as \(Self.time(at))") }
             if let last = outcome.lastChange { Say.out("its last change was seen at \(Self.time(last))") }
             if let next = outcome.nextChange {
@@ -179,7 +198,14 @@ extension BackupCommand {
                 Say.out(
                     "the next one, left out, was seen at \(Self.time(next.at))"
                         + (blur > 5_000 ? ", and may have happened up to \(Format.age(milliseconds: blur)) before" : ""))
-            } else if case .time(let moment) = plan.point, moment > outcome.until {
+            }
+        }
+
+        private func warn(_ plan: Catalogue.Plan, _ outcome: QuarterdeckBackup.Restore.Outcome) {
+            if outcome.accounts != .ofRevision {
+                Say.complain("users and roles are those of the full backup of \(Self.time(plan.full.at))")
+            }
+            if outcome.nextChange == nil, case .time(let moment) = plan.point, moment > outcome.until {
                 Say.complain("the backup ends at \(Self.time(outcome.until)): what happened between then and \(Self.time(moment)), if anything, is not in it")
             }
             if outcome.unknownLeases > 0 {

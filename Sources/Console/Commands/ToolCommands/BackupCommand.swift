@@ -1,5 +1,6 @@
 import ArgumentParser
 import Base
+import Client
 import QuarterdeckBackup
 import QuarterdeckCommandKit
 import QuarterdeckConnections
@@ -107,7 +108,8 @@ extension BackupCommand {
             let client = try reached.withoutPrefix.client(), log = BackupCommand.log(json: json)
             // The service keeps all endpoints, and asks them again before each full backup.
             _ = try work.fetch { try await client.requireOneCluster() }
-            let service = BackupService(ClusterLink(client: client, name: reached.name), to: place.target, coding: coding, options: options, log: log)
+            let service = BackupService(
+                reached.link(client), to: place.target, coding: coding, options: options, log: log)
             let address = metrics.flatMap { HTTPListener.Address($0) }
             try work.run {
                 do {
@@ -160,7 +162,7 @@ extension BackupCommand {
             let work = CommandTask(signals: SignalInbox.install())
             let client = try reached.withoutPrefix.checkedClient(work)
             let log = BackupLog { _, text in Say.complain(text) }
-            let service = BackupService(ClusterLink(client: client, name: reached.name), to: target, coding: coding, options: options, log: log)
+            let service = BackupService(reached.link(client), to: target, coding: coding, options: options, log: log)
             let result = try work.run {
                 let meter = SharedProgress()
                 defer { meter.clear() }
@@ -236,7 +238,11 @@ extension BackupCommand {
                     Say.out("  \(Format.dayAndClock(full.at, zone: Clock.timeZone))  revision \(Format.count(full.revision).leftPadded(12))  \(size.leftPadded(8))  \(proof)")
                 }
                 if let newest = line.newest, newest.reach > newest.full.revision {
-                    Say.out("  and every change up to revision \(Format.count(newest.reach)), \(Format.dayAndClock(line.end, zone: Clock.timeZone))")
+                    let time: String = Format.dayAndClock(newest.deltas.last?.at ?? line.end, zone: Clock.timeZone)
+                    Say.out("  and every change up to revision \(Format.count(newest.reach)), \(time)")
+                }
+                if let stranded = line.strandedDelta {
+                    Say.out("  a delta is MISSING before revision \(Format.count(stranded.revision))")
                 }
                 if !line.unfinished.isEmpty { Say.out("  \(Format.plural(Int64(line.unfinished.count), "full backup")) unfinished: being written, or interrupted") }
             }
@@ -330,8 +336,7 @@ extension BackupCommand {
             let (target, retention, isDry) = (place.target, kept.retention, isDry), work = CommandTask(signals: SignalInbox.install())
             let names = try work.run {
                 try await BlockingWork.run { stop in
-                    let catalogue = Catalogue(names: try target.list(stop))
-                    let names = retention.excess(in: catalogue, proven: try Retention.proven(in: catalogue, on: target, stop), at: Clock.now())
+                    let names = try retention.excess(on: target, at: Clock.now(), stop)
                     if !isDry { for name in names { try target.delete(name, stop) } }
                     return names
                 }
@@ -340,6 +345,12 @@ extension BackupCommand {
             for name in names { Say.out(name) }
             Say.error(names.isEmpty ? "nothing to delete" : "\(Format.plural(Int64(names.count), "file")) \(isDry ? "would be " : "")deleted")
         }
+    }
+}
+
+extension ReachedCluster {
+    fileprivate func link(_ client: EtcdClient) -> ClusterLink {
+        ClusterLink(client: client, name: name, tunnel: ConnectionOptions.tunnelTitle(of: options.endpoints))
     }
 }
 

@@ -52,6 +52,11 @@ package struct MetricsProbe: Sendable {
         try await page(at: endpoint, path: path).text
     }
 
+    /// nil: the member does not have the metric.
+    package func authRevision(at endpoint: Endpoint) async throws(Failure) -> UInt64? {
+        MetricsReading(try await fetch(endpoint)).authRevision.map { UInt64(clamping: $0) }
+    }
+
     /// Keeps the connection for the next page.
     /// - Parameter onConnect: the page gets a new connection, and this is called when that is made, before TLS.
     package func page(

@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import Server
 
 /// The file beside a full backup: it says that the backup is whole, what the cluster had at its revision, and how the last proof went.
 package struct BackupNote: Hashable, Codable, Sendable {
@@ -31,6 +32,11 @@ package struct BackupNote: Hashable, Codable, Sendable {
     package var deltasProof: Proof?
     /// The addresses of the cluster. nil: an earlier version has written the note.
     package var addresses: [String]?
+    /// The machine that `localhost` means in them. nil, as the next two: a version before 2.0 has written the note.
+    package var machine: String?
+    package var accounts: AccountsVersion?
+    /// True: only a change of the accounts has caused this backup, so `--keep-full` does not count it.
+    package var isExtra: Bool?
 
     private static let limitBytes = 1 << 20
 

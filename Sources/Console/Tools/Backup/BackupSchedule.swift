@@ -1,9 +1,12 @@
 import QuarterdeckModel
+import Server
 
 /// When which backup is due. A value without a clock.
 struct BackupSchedule: Sendable {
     enum Work: Hashable, Sendable {
         case full
+        /// Only a snapshot has the hashes of passwords, so a change of the accounts needs a full backup too.
+        case fullForAccounts
         /// Restore the last one with all that followed, and compare.
         case proveDeltas
     }
@@ -13,20 +16,31 @@ struct BackupSchedule: Sendable {
     let proveEveryMilliseconds: Int64?
     /// nil: there is none that changes could go on from.
     private(set) var lastFull: Moment?
+    /// Of the last full backup of any kind. nil: its note does not have them.
+    private var savedAccounts: AccountsVersion?
+    /// The next backup for the accounts waits until then.
+    private var restUntil: Moment
     private var lastProof: Moment
     /// Not before: the last attempt failed.
     private var pause: (until: Moment, milliseconds: Int64)?
 
-    init(fullEveryMilliseconds: Int64, proveEveryMilliseconds: Int64?, lastFull: Moment?, now: Moment) {
+    init(
+        fullEveryMilliseconds: Int64, proveEveryMilliseconds: Int64?, lastFull: Moment?,
+        savedAccounts: AccountsVersion? = nil, now: Moment
+    ) {
+        self.savedAccounts = savedAccounts
+        restUntil = now
         self.fullEveryMilliseconds = fullEveryMilliseconds
         self.proveEveryMilliseconds = proveEveryMilliseconds
         self.lastFull = lastFull
         lastProof = now
     }
 
-    func due(at now: Moment) -> Work? {
+    /// - Parameter accounts: the cluster's latest report of them.
+    func due(at now: Moment, accounts: AccountsVersion? = nil) -> Work? {
         if let pause, now < pause.until { return nil }
         guard let lastFull, now - lastFull < fullEveryMilliseconds else { return .full }
+        if let accounts, accounts > savedAccounts ?? .unknown, now >= restUntil { return .fullForAccounts }
         guard let proveEveryMilliseconds, now - lastProof >= proveEveryMilliseconds else { return nil }
         return .proveDeltas
     }
@@ -38,6 +52,15 @@ struct BackupSchedule: Sendable {
         pause = nil
         if task == .full { lastFull = now }
         lastProof = now
+    }
+
+    /// Accounts that change all the time leave a member nine tenths of its time without a snapshot.
+    /// - Parameter began: the start of the full backup that has these accounts.
+    mutating func saved(_ accounts: AccountsVersion?, by task: Work, began: Moment, at now: Moment) {
+        savedAccounts = accounts
+        let rest: Int64 = task == .fullForAccounts ? 9 * (now - began) : 0
+        // Names have whole seconds, and two backups of one revision must not get the same name.
+        restUntil = now.advanced(byMilliseconds: max(1_001, rest))
     }
 
     /// Tried again after five seconds at first, ten minutes at most.

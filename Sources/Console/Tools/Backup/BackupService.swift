@@ -2,6 +2,7 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import Server
 import Synchronization
 
 /// What a person chose.
@@ -41,7 +42,10 @@ package final class BackupService: Sendable {
 
     private func findStart(repairs: Bool) async throws -> Resumption {
         try await BlockingWork.run { [target] _ in try target.prepare() }
-        target.cluster = try await link.client.location()
+        let location: ClusterFingerprint = try await link.client.location()
+        let source = BackupSource(name: link.name, addresses: location.addresses, machine: link.machine)
+        target.setCluster(location.cluster, source)
+        if coding.key == nil { try await BlockingWork.run { [target] in try target.refuseSealedPredecessor($0) } }
         var start = try await Resumption.find(link, target, coding, repairs: repairs, log: log)
         while target.isForeign(start.timeline) { start.timeline.start = start.timeline.start.later(by: .seconds(1)) }
         return start
@@ -49,7 +53,7 @@ package final class BackupService: Sendable {
 
     private func makeBoard(from start: Resumption, isRunning: Bool) -> BackupBoard {
         let board = BackupBoard(
-            cluster: start.timeline.cluster, addresses: target.cluster.addresses, target: target.title,
+            cluster: start.timeline.cluster, addresses: target.addresses, target: target.title,
             isRunning: isRunning, folder: options.stateFolder)
         if start.full == nil { board.begin(start.timeline) }
         return board
@@ -97,8 +101,7 @@ package final class BackupService: Sendable {
         guard options.retention.isOn else { return 0 }
         let (target, retention) = (target, options.retention)
         return try await BlockingWork.run { stop in
-            let catalogue = Catalogue(names: try target.list(stop))
-            let names = retention.excess(in: catalogue, cluster: cluster, proven: try Retention.proven(in: catalogue, cluster: cluster, on: target, stop), at: Clock.now())
+            let names = try retention.excess(on: target, cluster: cluster, at: Clock.now(), stop)
             for name in names { try target.delete(name, stop) }
             return names.count
         }
@@ -131,8 +134,7 @@ package final class BackupService: Sendable {
 
         let board = makeBoard(from: begin, isRunning: true)
         board.update { $0.state.fullEveryMilliseconds = options.fullEveryMilliseconds }
-        let shared = SharedSchedule(
-            BackupSchedule(fullEveryMilliseconds: options.fullEveryMilliseconds, proveEveryMilliseconds: options.proveEveryMilliseconds, lastFull: begin.full?.at, now: now))
+        let shared = SharedSchedule(try await schedule(after: begin, at: now))
         let draft = DeltaDraft(begin.timeline, from: begin.next, quietAt: begin.quietAt)
         let follower = Follower(link, draft, floor: begin.next - 1, log: log) { timeline in
             if let timeline { board.begin(timeline) }
@@ -151,16 +153,35 @@ package final class BackupService: Sendable {
                 try await group.waitForAll()
             }
         } catch {
-            await end(writer, board)
+            await end(follower, writer, board)
             if !Task.isCancelled { throw error }
             return
         }
-        await end(writer, board)
+        await end(follower, writer, board)
+    }
+
+    /// Extra backups do not put off the regular one. A note that cannot be read only causes a further backup.
+    private func schedule(after start: Resumption, at now: Moment) async throws -> BackupSchedule {
+        let (regular, accounts): (Moment?, AccountsVersion?) = try await BlockingWork.run { [target] stop in
+            guard let full = start.full else { return (nil, nil) }
+            func note(_ name: BackupName) -> BackupNote? { try? BackupNote.read(name, from: target, stop) }
+            let line = Catalogue(names: (try? target.list(stop)) ?? []).lines.first { $0.timeline == full.timeline }
+            return ((line?.fulls.last { note($0)?.isExtra != true } ?? full).at, note(full)?.accounts)
+        }
+        return BackupSchedule(
+            fullEveryMilliseconds: options.fullEveryMilliseconds,
+            proveEveryMilliseconds: options.proveEveryMilliseconds, lastFull: regular, savedAccounts: accounts,
+            now: max(now, start.full?.at.advanced(byMilliseconds: 1) ?? now))
     }
 
     /// Nothing that was heard is lost even without this: the next run fetches it again.
-    private func end(_ writer: DeltaWriter, _ board: BackupBoard) async {
+    private func end(_ follower: Follower, _ writer: DeltaWriter, _ board: BackupBoard) async {
         await ignoringCancellation { [log] in
+            await race {
+                await follower.confirm()
+            } against: {
+                try? await Task.sleep(for: .seconds(1))
+            }
             await race {
                 do {
                     try await writer.flush()
@@ -178,10 +199,14 @@ package final class BackupService: Sendable {
     private func work(_ schedule: SharedSchedule, _ follower: Follower, _ board: BackupBoard, _ folder: WorkFolder) async {
         let full = FullBackup(link: link, target: target, coding: coding, work: folder)
         while !Task.isCancelled {
-            if let task = schedule.due(at: Clock.now()) {
+            if let task = schedule.due(at: Clock.now(), accounts: try? follower.accounts?.get()) {
                 do {
                     switch task {
-                    case .full: try await makeFull(full, follower, schedule, board)
+                    case .full: try await makeFull(task, full, follower, schedule, board)
+                    case .fullForAccounts:
+                        guard try await follower.hasSameHistory() else { break }
+                        log.info("users or roles have changed: a full backup saves them")
+                        try await makeFull(task, full, follower, schedule, board)
                     case .proveDeltas: try await proveDeltas(full, follower, board)
                     }
                     if task == .proveDeltas { schedule.update { $0.done(task, at: Clock.now()) } }
@@ -189,7 +214,9 @@ package final class BackupService: Sendable {
                 } catch {
                     guard !Task.isCancelled else { return }
                     let pause = schedule.failed()
-                    log.error("\(task == .full ? "the full backup" : "the proof") failed: \(ClusterLink.reason(error)); next try in \(Format.age(milliseconds: pause))")
+                    let name: String = task == .proveDeltas ? "the proof" : "the full backup"
+                    let wait: String = Format.age(milliseconds: pause)
+                    log.error("\(name) failed: \(ClusterLink.reason(error)); next try in \(wait)")
                     board.failed("full", ClusterLink.reason(error))
                 }
                 board.note()
@@ -198,10 +225,20 @@ package final class BackupService: Sendable {
         }
     }
 
-    private func makeFull(_ full: FullBackup, _ follower: Follower, _ schedule: SharedSchedule, _ board: BackupBoard) async throws {
-        let made = try await full.make(follower.timeline, atLeast: follower.floor) { _ in }
+    private func makeFull(
+        _ task: BackupSchedule.Work, _ full: FullBackup, _ follower: Follower, _ schedule: SharedSchedule,
+        _ board: BackupBoard
+    ) async throws {
+        let began: Moment = Clock.now()
+        let isExtra: Bool = task == .fullForAccounts
+        let made = try await full.make(follower.timeline, atLeast: follower.floor, isExtra: isExtra) { _ in }
         // A gap that came meanwhile needs another one.
-        if follower.timeline == made.name.timeline, follower.floor <= made.name.revision { schedule.update { $0.done(.full, at: Clock.now()) } }
+        if follower.timeline == made.name.timeline, follower.floor <= made.name.revision {
+            schedule.update {
+                $0.done(task, at: Clock.now())
+                $0.saved(made.note.accounts, by: task, began: began, at: Clock.now())
+            }
+        }
         BackupService.tell(board, made, nil)
         board.note()
         let proof = try await full.prove(made)
@@ -230,6 +267,15 @@ package final class BackupService: Sendable {
     private func report(_ follower: Follower, _ board: BackupBoard) async {
         while !Task.isCancelled {
             if let silence = follower.silence { if board.now.failing["cluster"] == nil { board.failed("cluster", silence) } } else { board.succeeded("cluster") }
+            if case .failure(let refusal)? = follower.accounts {
+                let reason: String = "users and roles cannot be read: \(refusal.reason)"
+                if board.now.failing["accounts"] == nil {
+                    log.error("\(reason). A restore refuses the changes from now on, unless it has --old-accounts")
+                    board.failed("accounts", reason)
+                }
+            } else {
+                board.succeeded("accounts")
+            }
             board.update { figures in
                 figures.waitingBytes = follower.bytes
                 let reach = follower.reach
@@ -250,7 +296,9 @@ package final class BackupService: Sendable {
 private final class SharedSchedule: Sendable {
     private let schedule: Mutex<BackupSchedule>
     init(_ schedule: BackupSchedule) { self.schedule = Mutex(schedule) }
-    func due(at now: Moment) -> BackupSchedule.Work? { schedule.withLock { $0.due(at: now) } }
+    func due(at now: Moment, accounts: AccountsVersion?) -> BackupSchedule.Work? {
+        schedule.withLock { $0.due(at: now, accounts: accounts) }
+    }
     func update(_ change: @Sendable (inout BackupSchedule) -> Void) { schedule.withLock { change(&$0) } }
     func failed() -> Int64 { schedule.withLock { $0.failed(at: Clock.now()) } }
 }

@@ -25,3 +25,10 @@ package struct BrokenFile: Error, CustomStringConvertible {
         self.what = what
     }
 }
+
+extension BrokenFile {
+    /// A backup without a key would follow this encrypted one.
+    static func lacksKey(for full: BackupName) -> BrokenFile {
+        BrokenFile(.otherKey, full.description, "is encrypted: continue with its --key-file, or begin in another place")
+    }
+}

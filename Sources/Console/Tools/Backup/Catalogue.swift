@@ -56,6 +56,12 @@ package struct Catalogue: Sendable {
             return found.filter { !$0.parts.isEmpty }
         }
 
+        /// The first delta that no full backup leads to, since one before it is missing.
+        package var strandedDelta: BackupName? {
+            guard let reach = newest?.reach else { return nil }
+            return deltas.first { $0.through > reach }
+        }
+
         /// The newest full backup and all that follows it; nil: there is none.
         package var newest: (full: BackupName, deltas: [BackupName], reach: Int64)? {
             guard let full = fulls.last else { return nil }
@@ -72,11 +78,17 @@ package struct Catalogue: Sendable {
         /// How far the deltas go.
         package var reach: Int64
         /// A later full backup has the same revision: until then nothing else happened.
-        package var quietUntil: Moment?
+        package var quietUntil: Moment? { laterFull?.at.advanced(byMilliseconds: -1_000) }
+        /// That backup. Its name has its time rounded up.
+        var laterFull: BackupName?
+        /// A delta that belongs to the point, but does not follow `reach`.
+        var stranded: BackupName?
     }
 
     /// The oldest first.
     package let lines: [Line]
+
+    init(lines: [Line]) { self.lines = lines.sorted { $0.timeline < $1.timeline } }
 
     package init(names: [String]) {
         var lines: [Timeline: Line] = [:]
@@ -150,9 +162,10 @@ extension Catalogue.Line {
         switch point {
         case .newest:
             let (full, deltas, reach) = newest!
-            return Catalogue.Plan(full: full, deltas: deltas, point: point, reach: reach)
+            return Catalogue.Plan(full: full, deltas: deltas, point: point, reach: reach, stranded: strandedDelta)
         case .revision(let revision):
-            let full = fulls.last { $0.revision <= revision } ?? fulls[0]
+            // Later backups of the same revision may have later accounts.
+            let full = fulls.first { $0.revision == revision } ?? fulls.last { $0.revision < revision } ?? fulls[0]
             let (deltas, reach) = chain(after: full.revision, through: revision)
             return Catalogue.Plan(full: full, deltas: deltas, point: point, reach: reach)
         case .time(let moment):
@@ -165,8 +178,8 @@ extension Catalogue.Line {
             // The first one that is sure to end later is the last that is needed. Names are rounded up to a second.
             let count = deltas.firstIndex { $0.at - moment >= 1_000 }.map { $0 + 1 } ?? deltas.count
             var plan = Catalogue.Plan(full: full, deltas: Array(deltas[..<count]), point: point, reach: reach)
-            // Names are rounded up.
-            plan.quietUntil = fulls.last { $0.revision == reach }?.at.advanced(byMilliseconds: -1_000)
+            plan.laterFull = fulls.last { $0.revision == reach }
+            plan.stranded = self.deltas.first { $0.through > reach && $0.at <= moment }
             return plan
         }
     }

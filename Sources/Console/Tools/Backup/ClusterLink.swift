@@ -12,12 +12,16 @@ package struct ClusterLink: Sendable {
     package let client: EtcdClient
     /// As the person calls it.
     package let name: String
+    /// The machine that `localhost` means in the cluster's addresses.
+    let machine: String
     private let known = Known()
 
     /// The cluster that all endpoints have led to when they were last asked.
     private final class Known: Sendable { let cluster = Mutex<ClusterID?>(nil) }
 
-    package init(client: EtcdClient, name: String) {
+    /// - Parameter tunnel: its node or context. nil: the client dials from this machine.
+    package init(client: EtcdClient, name: String, tunnel: String? = nil) {
+        machine = tunnel ?? ProcessInfo.processInfo.hostName
         self.client = client
         self.name = name
     }

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import Server
 import Store
 
 /// Changes of the cluster, from one revision to another without a gap.
@@ -31,6 +32,8 @@ struct Delta: Hashable, Sendable {
         var since: Moment
         /// Whole revisions, ascending; those of one in their order.
         var changes: [Change]
+        /// As the cluster reported it after these changes. nil: a version before 2.0 has written the file.
+        var accounts: AccountsVersion?
     }
 
     var timeline: Timeline
@@ -70,6 +73,7 @@ struct Delta: Hashable, Sendable {
                     writer.writeField(change.isDeletion ? 3 : 2, change.stored)
                 }
             }
+            body.writeField(4, arrival.accounts?.rawValue ?? 0)
             body.bytes.withUnsafeBytes { writer.writeEncodedMessage(6, $0) }
         }
         for lease in leases { writer.writeMessage(7) { lease.encode(into: &$0) } }
@@ -178,6 +182,7 @@ extension Delta.Arrival {
             switch (field, type) {
             case (1, .varint): at = Moment(milliseconds: Int64(bitPattern: try reader.readVarint())).bounded
             case (2, .varint): since = Moment(milliseconds: Int64(bitPattern: try reader.readVarint())).bounded
+            case (4, .varint): accounts = AccountsVersion(rawValue: try reader.readVarint())
             case (3, .lengthDelimited):
                 var body = try reader.readMessage()
                 var change = Delta.Change(revision: 0, isDeletion: false, stored: [])

@@ -1,6 +1,9 @@
 import QuarterdeckModel
+import Server
 
 /// What was heard of the cluster and is not in a file yet. A value without clock or I/O.
+///
+/// A watch does not report changes of users and roles. So a change waits here until `confirm` names their version.
 struct DeltaDraft: Sendable {
     private(set) var timeline: Timeline
     /// The first revision that was not heard of.
@@ -11,6 +14,8 @@ struct DeltaDraft: Sendable {
     private var start: Int64
     private var arrivals: [Delta.Arrival] = []
     private(set) var bytes = 0
+    /// The last arrivals, which have no version of the accounts yet.
+    private var unconfirmed = (count: 0, bytes: 0)
     /// Where the history has a gap, what was heard before it: to be written by itself.
     private var closed: [DeltaDraft] = []
 
@@ -37,6 +42,8 @@ struct DeltaDraft: Sendable {
     }
 
     var isEmpty: Bool { arrivals.isEmpty && closed.isEmpty }
+    /// Of the changes that `take` gives.
+    var confirmedBytes: Int { bytes - unconfirmed.bytes }
 
     /// - Parameter changes: of whole revisions. What is known already is left out.
     mutating func heard(_ changes: [Delta.Change], at now: Moment) {
@@ -46,11 +53,23 @@ struct DeltaDraft: Sendable {
         // A clock that was set back must not make changes older than those before them.
         arrivals.append(Delta.Arrival(at: max(now, since, arrivals.last?.at ?? since), since: since, changes: news))
         next = last.revision + 1
-        bytes += news.reduce(0) { $0 + $1.stored.count + 32 }
+        let size: Int = Self.size(of: arrivals[arrivals.count - 1])
+        bytes += size
+        unconfirmed = (unconfirmed.count + 1, unconfirmed.bytes + size)
+    }
+
+    /// - Parameter limit: `next` at the time when the cluster was asked for its accounts.
+    mutating func confirm(below limit: Int64, _ accounts: AccountsVersion) {
+        for index in arrivals.indices.suffix(unconfirmed.count) {
+            guard let last = arrivals[index].changes.last, last.revision < limit else { return }
+            arrivals[index].accounts = accounts
+            unconfirmed = (unconfirmed.count - 1, unconfirmed.bytes - Self.size(of: arrivals[index]))
+        }
     }
 
     /// What lies between is gone, or is another history.
     mutating func goOn(_ timeline: Timeline, from next: Int64, at now: Moment) {
+        confirm(below: self.next, .unknown)
         var former = self
         former.closed = []
         let bytes = self.bytes, closed = self.closed + (former.arrivals.isEmpty ? [] : [former])
@@ -67,8 +86,8 @@ struct DeltaDraft: Sendable {
             return delta
         }
         var count = 0, size = 0
-        while count < arrivals.count, size < limit {
-            size += arrivals[count].changes.reduce(0) { $0 + $1.stored.count + 32 }
+        while count < arrivals.count - unconfirmed.count, size < limit {
+            size += Self.size(of: arrivals[count])
             count += 1
         }
         guard count > 0, let through = arrivals[count - 1].changes.last?.revision else { return nil }
@@ -82,5 +101,9 @@ struct DeltaDraft: Sendable {
         return delta
     }
 
-    private static func size(_ delta: Delta) -> Int { delta.arrivals.reduce(0) { $0 + $1.changes.reduce(0) { $0 + $1.stored.count + 32 } } }
+    private static func size(_ delta: Delta) -> Int { delta.arrivals.reduce(0) { $0 + size(of: $1) } }
+
+    private static func size(of arrival: Delta.Arrival) -> Int {
+        arrival.changes.reduce(0) { $0 + $1.stored.count + 32 }
+    }
 }

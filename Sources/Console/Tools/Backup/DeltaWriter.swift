@@ -38,7 +38,9 @@ actor DeltaWriter {
         var patience = Patience(), failingSince: Moment?
         while !Task.isCancelled {
             let due = ContinuousClock.now + interval
-            while ContinuousClock.now < due, follower.bytes < bytes, !Task.isCancelled { try? await Task.sleep(for: min(interval, .milliseconds(250))) }
+            while ContinuousClock.now < due, follower.confirmedBytes < bytes, !Task.isCancelled {
+                try? await Task.sleep(for: min(interval, .milliseconds(250)))
+            }
             while !Task.isCancelled {
                 do {
                     try await flush()
@@ -86,7 +88,7 @@ actor DeltaWriter {
             parts.append((name, content))
             if parts.count >= DeltaWriter.mergeCount || parts.reduce(0, { $0 + $1.content.count }) >= DeltaWriter.mergeBytes { await merge() }
             // What came meanwhile has its own time, unless it is much.
-            if delta.timeline == timeline, delta.through >= goal - 1, follower.bytes < bytes { return }
+            if delta.timeline == timeline, delta.through >= goal - 1, follower.confirmedBytes < bytes { return }
         }
     }
 

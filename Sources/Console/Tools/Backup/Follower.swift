@@ -5,6 +5,7 @@ import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckTransfer
+import Server
 import func Store.encodeKeyValue
 import Synchronization
 
@@ -16,6 +17,9 @@ final class Follower: Sendable {
     /// How exact the times of revisions are, at the least.
     private static let askMilliseconds: Int64 = 2_000
     private static let silenceMilliseconds: Int64 = 10_000
+    /// Between two requests for the accounts under load. Each is an entry in the cluster's log. If the whole cluster is
+    /// lost, so are the changes since the last one.
+    private static let accountsPause: ClosedRange<Duration> = .milliseconds(250)...(.seconds(2))
 
     /// The cluster has another history than the one that was followed.
     private struct WentBack: Error {
@@ -34,6 +38,8 @@ final class Follower: Sendable {
         var silence: Silence?
         /// A sample at the last received revision. nil until a member has accepted the watch.
         var witness: HistoryWitness?
+        /// The latest response to the request for the accounts.
+        var accounts: Result<AccountsVersion, AccountsProbe.Refusal>?
     }
 
     /// The cluster gives no answer.
@@ -64,6 +70,8 @@ final class Follower: Sendable {
     var floor: Int64 { state.withLock(\.floor) }
     var timeline: Timeline { state.withLock(\.draft.timeline) }
     var bytes: Int { state.withLock(\.draft.bytes) }
+    var confirmedBytes: Int { state.withLock(\.draft.confirmedBytes) }
+    var accounts: Result<AccountsVersion, AccountsProbe.Refusal>? { state.withLock(\.accounts) }
     var isEmpty: Bool { state.withLock(\.draft.isEmpty) }
     /// Everything below was heard of, and nothing newer had happened by then.
     var reach: (next: Int64, at: Moment) { state.withLock { ($0.draft.next, $0.draft.quietAt) } }
@@ -114,7 +122,7 @@ final class Follower: Sendable {
                     let isSame = !isOtherHistory && cluster == state.draft.timeline.cluster && revision >= former - 1
                     state.draft.goOn(isSame ? state.draft.timeline : Timeline(cluster: cluster, start: now), from: revision + 1, at: now)
                     state.floor = revision
-                    state.witness = nil
+                    (state.witness, state.accounts) = (nil, nil)
                     return (former, isSame ? nil : state.draft.timeline)
                 }
                 if let timeline {
@@ -138,19 +146,28 @@ final class Follower: Sendable {
         query.reportsAcceptance = true
         let stream = link.client.watch(query)
         defer { stream.cancel() }
+        let (reasons, ask) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await self.keepAsking() }
+            group.addTask { try await self.keepAsking { ask.yield() } }
+            group.addTask {
+                var probe = AccountsProbe(self.link.client)
+                for await _ in reasons {
+                    let duration: Duration = await ContinuousClock().measure { await self.confirm(with: &probe) }
+                    try await Task.sleep(for: (duration * 20).clamped(to: Follower.accountsPause))
+                }
+            }
             group.addTask {
                 for try await batch in stream {
                     if batch.isAccepted {
                         if let change = try await self.changeOfHistory() { throw change }
+                        ask.yield()
                         continue
                     }
                     // The watch may have reconnected to an endpoint that leads to another cluster by now.
                     let sender = ClusterFingerprint(cluster: batch.header.clusterID)
                     let reason: String? = sender.difference(from: ClusterFingerprint(cluster: ClusterID(cluster)))
                     if let reason, !batch.events.isEmpty { throw WentBack(reason: reason) }
-                    await self.received(batch)
+                    await self.received(batch) { ask.yield() }
                 }
                 if !Task.isCancelled { throw CommandFailure(description: "the watch ended") }
             }
@@ -158,6 +175,31 @@ final class Follower: Sendable {
             try await group.next()
         }
     }
+
+    /// Asks for the accounts now, so that all received changes can be written.
+    func confirm() async {
+        var probe = AccountsProbe(link.client)
+        if state.withLock({ $0.draft.confirmedBytes < $0.draft.bytes }) { await confirm(with: &probe) }
+    }
+
+    /// Without a response the changes wait. `keepAsking` reports such a cluster.
+    private func confirm(with probe: inout AccountsProbe) async {
+        let next: Int64 = reach.next
+        let accounts: Result<AccountsVersion, AccountsProbe.Refusal>
+        do {
+            accounts = .success(try await probe.read())
+        } catch {
+            guard let refusal = error as? AccountsProbe.Refusal, !Task.isCancelled else { return }
+            accounts = .failure(refusal)
+        }
+        state.withLock { state in
+            state.draft.confirm(below: next, (try? accounts.get()) ?? .unknown)
+            state.accounts = accounts
+        }
+    }
+
+    /// A cluster that was replaced has other accounts too. Its full backup must not go into this timeline.
+    func hasSameHistory() async throws -> Bool { try await changeOfHistory() == nil }
 
     /// Runs before the first event of each connection. A server resumes a watch in another history without an error.
     private func changeOfHistory() async throws -> WentBack? {
@@ -189,7 +231,8 @@ final class Follower: Sendable {
         return found.difference(from: saved).map { WentBack(reason: $0, isProven: cluster == old.cluster) }
     }
 
-    private func received(_ batch: WatchBatch) async {
+    /// - Parameter isAdded: called before any wait for room.
+    private func received(_ batch: WatchBatch, isAdded: () -> Void) async {
         let changes = batch.events.map { Delta.Change($0.kv, isDeletion: $0.kind == .delete) }
         let now = Clock.now()
         let isFull = state.withLock { state in
@@ -198,6 +241,7 @@ final class Follower: Sendable {
             defer { state.isTold = state.draft.bytes >= Follower.waitingBytes }
             return state.draft.bytes >= Follower.waitingBytes && !state.isTold
         }
+        isAdded()
         if isFull { log.warning("\(Follower.waitingBytes >> 20) MB of changes wait for the target: the cluster keeps what follows, until it is compacted") }
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
@@ -214,7 +258,7 @@ final class Follower: Sendable {
     }
 
     /// Whatever is newer than an answer happened after its question. And a cluster that was restored says so by what it answers.
-    private func keepAsking() async throws {
+    private func keepAsking(hasAnswered: () -> Void) async throws {
         while !Task.isCancelled {
             try await Task.sleep(for: .milliseconds(Follower.askMilliseconds))
             // What is heard of after the question may be newer than the answer.
@@ -231,6 +275,7 @@ final class Follower: Sendable {
             }
             if silence?.isTold == true { log.info("the cluster answers again") }
             if let change = Follower.change(from: timeline, next, to: cluster, revision) { throw change }
+            hasAnswered()
         }
     }
 

@@ -21,8 +21,12 @@ struct FullBackup: Sendable {
 
     /// - Parameters:
     ///   - floor: it has this revision at least.
+    ///   - isExtra: as in `BackupNote`.
     ///   - progress: what happens, and how far it is.
-    func make(_ timeline: Timeline, atLeast floor: Int64, progress: @escaping @Sendable (String) -> Void) async throws -> Made {
+    func make(
+        _ timeline: Timeline, atLeast floor: Int64, isExtra: Bool = false,
+        progress: @escaping @Sendable (String) -> Void
+    ) async throws -> Made {
         let path = work.file("snapshot.db")
         defer { unlink(path) }
         let snapshot = try await link.snapshot(atLeast: floor, to: path) { progress("receiving \(Format.bytes(Int($0))) of \(Format.bytes(Int($1)))") }
@@ -38,7 +42,8 @@ struct FullBackup: Sendable {
             let note = BackupNote(
                 cluster: link.name, server: snapshot.server, takenAt: Date(timeIntervalSince1970: Double(snapshot.at.milliseconds) / 1_000), revision: name.revision,
                 storedBytes: stored.bytes, sha256: stored.sha256, snapshotBytes: size, keyHash: snapshot.source.keyHash,
-                addresses: snapshot.source.addresses.sorted())
+                addresses: snapshot.source.addresses.sorted(), machine: link.machine,
+                accounts: try AccountsVersion(ofSnapshot: path), isExtra: isExtra)
             // Only now it counts.
             try note.write(name, to: target, stop)
             return Made(name: name, note: note, source: snapshot.source, reason: snapshot.reason)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckModel
 import Synchronization
 
@@ -5,7 +6,8 @@ import Synchronization
 /// backup would otherwise continue those timelines, and its retention would delete them.
 final class OwnBackups: BackupTarget {
     private struct State {
-        var cluster = ClusterFingerprint()
+        var id: ClusterID?
+        var source: BackupSource?
         /// Whether each timeline whose note was read is foreign.
         var isForeign: [Timeline: Bool] = [:]
     }
@@ -19,10 +21,19 @@ final class OwnBackups: BackupTarget {
         self.log = log
     }
 
-    /// Nothing is left out until this is set.
-    var cluster: ClusterFingerprint {
-        get { state.withLock { $0.cluster } }
-        set { state.withLock { $0 = State(cluster: newValue) } }
+    /// Nothing is left out before this call.
+    func setCluster(_ id: ClusterID?, _ source: BackupSource) { state.withLock { $0 = State(id: id, source: source) } }
+
+    var addresses: Set<String> { state.withLock { $0.source?.addresses ?? [] } }
+
+    /// A restore may give the cluster a new ID. Its keys must not become readable because a flag was forgotten then.
+    func refuseSealedPredecessor(_ stop: StopSign) throws {
+        guard let source = state.withLock(\.source) else { return }
+        let lines: [Catalogue.Line] = Catalogue(names: try target.list(stop)).lines
+        guard lines.contains(where: { $0.fulls.last?.isSealed == true }) else { return }
+        let own = try lines.last { try BackupSource.read($0, from: target, stop)?.isSame(as: source) == true }
+        guard let full = own?.fulls.last, full.isSealed else { return }
+        throw BrokenFile.lacksKey(for: full)
     }
 
     /// Timelines are named to the second, so a new one may have the name of a foreign one.
@@ -36,17 +47,15 @@ final class OwnBackups: BackupTarget {
     }
 
     private func isForeign(_ line: Catalogue.Line, _ stop: StopSign) throws -> Bool {
-        guard line.timeline.cluster == cluster.cluster?.rawValue, let full = line.fulls.last else { return false }
+        let (id, own) = state.withLock { ($0.id, $0.source) }
+        guard let own, line.timeline.cluster == id?.rawValue else { return false }
         if let known = state.withLock({ $0.isForeign[line.timeline] }) { return known }
-        let note: BackupNote
         // A damaged note must not stop new backups.
-        do { note = try BackupNote.read(full, from: target, stop) } catch is BrokenFile { return false }
-        let isForeign: Bool = !cluster.isSameCluster(as: ClusterFingerprint(addresses: Set(note.addresses ?? [])))
+        guard let source = try BackupSource.read(line, from: target, stop) else { return false }
+        let isForeign: Bool = !own.isSame(as: source)
         state.withLock { $0.isForeign[line.timeline] = isForeign }
         if isForeign {
-            log.warning(
-                "timeline \(line.timeline) is of \(note.cluster), which has the same ID and other addresses: it is "
-                    + "left alone. Give each cluster its own target, or restore with --timeline")
+            log.info("timeline \(line.timeline) is of \(source.title), another cluster with the same ID: it stays")
         }
         return isForeign
     }

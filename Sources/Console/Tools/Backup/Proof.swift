@@ -22,7 +22,9 @@ struct Proof: Sendable {
             } else if isExact {
                 _ = try Restore(plan, from: target, coding: coding).run(to: path, stop)
             } else {
-                _ = try Restore.run(plan.point, timeline: plan.full.timeline.description, from: target, coding: coding, to: path, stop)
+                _ = try Restore.run(
+                    plan.point, timeline: plan.full.timeline.description, takesOldAccounts: true, from: target,
+                    coding: coding, to: path, stop)
             }
             guard let wanted else { return BackupNote.Proof(result: .notCompared, at: Date(), reason: reason ?? "no member was asked") }
             return try Proof.compare(path, wanted)

@@ -2,6 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckTransfer
 import Server
 import Store
 
@@ -29,16 +30,39 @@ package struct Restore: Sendable {
         package var until: Moment
         /// Leases that keys refer to and that nobody could be asked about any more.
         package var unknownLeases: Int
+        package var accounts: Accounts
+    }
+
+    /// The file has the users and roles of the full backup. This says whether they were those of its revision.
+    package enum Accounts: Equatable, Sendable {
+        case ofRevision
+        /// They were up to this revision. Then they changed, or the backup could not read them.
+        case outdated(after: Int64)
+        /// The revision is from the history inside the full backup, or from a delta of a version before 2.0.
+        case unrecorded
     }
 
     /// Finds what the point needs, and restores it. What one file should have and has not is taken from others, where they have it as well.
+    /// - Parameter takesOldAccounts: false: a file whose keys are newer than its accounts is refused.
     /// - Parameter mayReplace: called when the new file is complete, if `path` exists. It throws to keep the old file.
     package static func run(
-        _ point: RestorePoint, timeline: String? = nil, from target: any BackupTarget, coding: FileCoding, to path: String, _ stop: StopSign,
+        _ point: RestorePoint, timeline: String? = nil, takesOldAccounts: Bool = false, from target: any BackupTarget,
+        coding: FileCoding, to path: String, _ stop: StopSign,
         progress: @escaping (SnapshotProgress) -> Void = { _ in },
         mayReplace: (Catalogue.Plan, Outcome, [BrokenFile]) throws -> Void = { _, _, _ in }
     ) throws -> (plan: Catalogue.Plan, outcome: Outcome, broken: [BrokenFile]) {
+        let catalogue = Catalogue(names: try target.list(stop))
+        try catalogue.requireOneChoice(for: point, timeline: timeline, on: target, stop)
         let (file, plan, outcome, broken) = try prepare(point, timeline, from: target, coding, to: path, stop, progress)
+        if case .outdated(let certain) = outcome.accounts, !takesOldAccounts {
+            let line: Catalogue.Line? = catalogue.lines.first { $0.timeline == plan.full.timeline }
+            let later: BackupName? = line?.fulls.first { $0.revision >= outcome.revision }
+            throw CommandFailure(
+                description: "the backup does not have the users and roles of revision \(outcome.revision): they "
+                    + "changed after revision \(certain), or could not be read. Restore --revision \(certain)"
+                    + (later.map { " or \($0.revision)" } ?? "")
+                    + ". With --old-accounts, the newer keys get the earlier users and roles")
+        }
         if access(path, F_OK) == 0 {
             try mayReplace(plan, outcome, broken)
             _ = try SnapshotSummary.read(file.temporaryPath, verifiesHash: true) { _ in try stop.check() }
@@ -62,8 +86,18 @@ package struct Restore: Sendable {
                     // Less than there should be is no substitute. But what a killed writer left at the very end was never more.
                     throw CommandFailure(description: "\(first); revisions up to \(plan.reach) can be restored: --revision \(plan.reach)")
                 }
+                if let stranded = plan.stranded {
+                    throw CommandFailure(
+                        description: "\(target.title) lacks revisions \(plan.reach + 1) to \(stranded.revision - 1), "
+                            + "so the later ones cannot be restored. Earlier ones can: --revision \(plan.reach)")
+                }
                 if broken.isEmpty { (reach, last) = (plan.reach, plan.deltas.last?.description) }
                 let file = try AtomicFile(path)
+                if let earlier = try planBeforeAccountsChanged(plan, names, target, stop) {
+                    let outcome = try Restore(earlier, from: target, coding: coding).write(to: file, stop, progress)
+                    if outcome.accounts == .ofRevision { return (file, earlier, outcome, broken) }
+                    guard truncate(file.temporaryPath, 0) == 0 else { throw FileFailure(path: path, number: errno) }
+                }
                 let outcome = try Restore(plan, from: target, coding: coding).write(to: file, stop, progress)
                 return (file, plan, outcome, broken.filter { $0.cause != .gone })
             } catch let fault as BrokenFile {
@@ -73,8 +107,18 @@ package struct Restore: Sendable {
         }
     }
 
-    /// What a lease gets whose length is not known. Its owner renews it if there still is one.
-    package static let unknownLeaseSeconds: Int64 = 60
+    /// The accounts may have changed before the wanted revision was written, or after it. Only its delta knows.
+    /// - Returns: nil unless the plan is an extra backup of that very revision, and deltas lead there too.
+    private static func planBeforeAccountsChanged(
+        _ plan: Catalogue.Plan, _ names: [String], _ target: any BackupTarget, _ stop: StopSign
+    ) throws -> Catalogue.Plan? {
+        guard plan.point == .revision(plan.full.revision),
+            try BackupNote.read(plan.full, from: target, stop).isExtra == true
+        else { return nil }
+        let others = Catalogue(names: names.filter { BackupName($0)?.content != plan.full.content })
+        let earlier = try? others.plan(for: plan.point, timeline: plan.full.timeline.description, in: target.title)
+        return earlier?.deltas.isEmpty == false ? earlier : nil
+    }
 
     /// - Parameter path: the new file. It has its name when it is whole and durable.
     package func run(to path: String, _ stop: StopSign, progress: @escaping (SnapshotProgress) -> Void = { _ in }) throws -> Outcome {
@@ -102,7 +146,9 @@ package struct Restore: Sendable {
         guard advance.baseRevision.rawValue == plan.full.revision else {
             throw BrokenFile(.otherFile, "\(plan.full)", "is another file: it has revision \(advance.baseRevision.rawValue)")
         }
-        var changes = Changes(base: plan.full.revision, limit: limit, point: plan.point)
+        let saved = try AccountsVersion(ofSnapshot: base)
+        var changes = Changes(base: plan.full.revision, saved, limit: limit, point: plan.point)
+        if advance.revision < advance.baseRevision { changes.accounts = .unrecorded }
         changes.until = plan.full.at
         var isComplete = false
         for name in plan.deltas where !isComplete {
@@ -115,12 +161,21 @@ package struct Restore: Sendable {
         if let limit, advance.revision.rawValue != limit {
             throw BrokenFile(.damaged, "\(plan.deltas.last ?? plan.full)", "ends at revision \(advance.revision.rawValue): revision \(limit) is not in it")
         }
-        if changes.next == nil, advance.revision.rawValue == plan.reach, let quiet = plan.quietUntil { changes.until = max(changes.until, quiet) }
+        if changes.next == nil, advance.revision.rawValue == plan.reach, let quiet = plan.quietUntil,
+            try plan.laterFull.flatMap({ try BackupNote.read($0, from: target, stop).accounts }) ?? saved == saved
+        {
+            changes.until = max(changes.until, quiet)
+        }
         let leases = Set(changes.leased.values)
-        let bytes = try advance.finish(leases: leases.map { LeaseRecord(id: LeaseID($0), grantedTTLSeconds: changes.granted[$0] ?? Restore.unknownLeaseSeconds) })
+        let bytes = try advance.finish(
+            leases: leases.map {
+                LeaseRecord(
+                    id: LeaseID($0), grantedTTLSeconds: changes.granted[$0] ?? TransferRecord.unknownLeaseSeconds)
+            })
         return Outcome(
             revision: advance.revision.rawValue, bytes: bytes, lastChange: changes.last, nextChange: changes.next, until: changes.until,
-            unknownLeases: advance.addedLeases.count { changes.granted[$0.rawValue] == nil })
+            unknownLeases: advance.addedLeases.count { changes.granted[$0.rawValue] == nil },
+            accounts: changes.accounts)
     }
 
     /// A full backup as the snapshot that it was, checked against its note and its own checksum.
@@ -150,8 +205,23 @@ package struct Restore: Sendable {
         /// Seconds, by lease, as far as is known.
         var granted: [Int64: Int64] = [:]
 
-        init(base: Int64, limit: Int64?, point: RestorePoint) {
-            (reach, self.limit, self.point) = (base, limit, point)
+        /// Of the full backup.
+        let saved: AccountsVersion
+        var accounts = Accounts.ofRevision
+
+        init(base: Int64, _ saved: AccountsVersion, limit: Int64?, point: RestorePoint) {
+            (reach, self.saved, self.limit, self.point) = (base, saved, limit, point)
+        }
+
+        /// The version only rises, so a change that has that of the full backup proves it for all earlier ones.
+        private mutating func note(_ reported: AccountsVersion?, after revision: Int64) {
+            if reported == saved {
+                accounts = .ofRevision
+            } else if case .outdated = accounts {
+                return
+            } else {
+                accounts = reported == nil ? .unrecorded : .outdated(after: revision)
+            }
         }
 
         /// False: what follows is not wanted.
@@ -170,6 +240,7 @@ package struct Restore: Sendable {
                         next = (arrival.since, arrival.at)
                         return false
                     }
+                    note(arrival.accounts, after: change.revision - 1)
                     sub = change.revision == snapshot.revision.rawValue ? sub + 1 : 0
                     try snapshot.add(main: change.revision, sub: sub, isDeletion: change.isDeletion, value: change.stored)
                     last = arrival.at

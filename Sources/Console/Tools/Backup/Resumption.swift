@@ -63,7 +63,7 @@ struct Resumption: Sendable {
             let catalogue = Catalogue(names: names)
             guard let line = catalogue.lines.last(where: { $0.timeline.cluster == cluster }), let (full, deltas, reach) = line.newest else { return nil }
             // What was secret does not become public because a flag was forgotten.
-            if full.isSealed, coding.key == nil { throw BrokenFile(.otherKey, full.description, "is encrypted: go on with its --key-file, or begin in another place") }
+            if full.isSealed, coding.key == nil { throw BrokenFile.lacksKey(for: full) }
             guard !deltas.isEmpty else {
                 // A target that garbles every read does not give this note back either.
                 if !broken.isEmpty {

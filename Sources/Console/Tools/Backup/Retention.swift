@@ -14,21 +14,55 @@ package struct Retention: Hashable, Sendable {
 
     package var isOn: Bool { milliseconds != nil || fulls != nil }
 
-    /// Names to delete, in an order that leaves nothing without its base when it is interrupted: what builds on a backup goes before it.
-    /// - Parameters:
-    ///   - cluster: only its files; nil: each cluster's by itself.
-    ///   - proven: of each cluster the newest full backup that is proven. It stays, and what follows it.
-    package func excess(in catalogue: Catalogue, cluster: UInt64? = nil, proven: Set<BackupName>, at now: Moment) -> [String] {
-        guard isOn else { return [] }
-        let lines = catalogue.lines.filter { cluster == nil || $0.timeline.cluster == cluster }
-        return Dictionary(grouping: lines, by: \.timeline.cluster).sorted { $0.key < $1.key }.flatMap { excess($0.value, proven, now) }
+    /// The same as the next function, with the notes on the target. Each cluster keeps its own backups.
+    package func excess(on target: any BackupTarget, cluster: UInt64? = nil, at now: Moment, _ stop: StopSign) throws
+        -> [String]
+    {
+        let all = Catalogue(names: try target.list(stop)).lines.filter {
+            cluster == nil || $0.timeline.cluster == cluster
+        }
+        var groups: [[Catalogue.Line]] = try Catalogue(lines: all).clusters(on: target, stop).map { $0.map(\.line) }
+        // A timeline without a note, as after an interrupted deletion, belongs to the only cluster with its ID.
+        for line in all where !groups.joined().contains(where: { $0.timeline == line.timeline }) {
+            let owners = groups.indices.filter { groups[$0].contains { $0.timeline.cluster == line.timeline.cluster } }
+            if owners.count == 1 { groups[owners[0]].append(line) }
+        }
+        return try groups.map(Catalogue.init).flatMap { own in
+            let proven: Set<BackupName> = try Retention.proven(in: own, on: target, stop)
+            let counted: [BackupName] = fulls == nil ? [] : own.lines.flatMap(\.fulls)
+            let extra: [BackupName] = try counted.filter { name in
+                do { return try BackupNote.read(name, from: target, stop).isExtra == true } catch is BrokenFile {
+                    return false
+                }
+            }
+            return excess(in: own, proven: proven, extra: Set(extra), at: now)
+        }
     }
 
-    private func excess(_ lines: [Catalogue.Line], _ proven: Set<BackupName>, _ now: Moment) -> [String] {
+    /// Names to delete, in an order that leaves nothing without its base when it is interrupted: what builds on a backup goes before it.
+    /// - Parameters:
+    ///   - catalogue: of one source. Each ID in it keeps its own backups.
+    ///   - extra: the full backups that do not count for `fulls`.
+    ///   - proven: of each cluster the newest full backup that is proven. It stays, and what follows it.
+    func excess(in catalogue: Catalogue, proven: Set<BackupName>, extra: Set<BackupName> = [], at now: Moment)
+        -> [String]
+    {
+        guard isOn else { return [] }
+        return Dictionary(grouping: catalogue.lines, by: \.timeline.cluster).sorted { $0.key < $1.key }.flatMap {
+            excess($0.value, proven, extra, now)
+        }
+    }
+
+    private func excess(_ lines: [Catalogue.Line], _ proven: Set<BackupName>, _ extra: Set<BackupName>, _ now: Moment)
+        -> [String]
+    {
         // In the order of time.
         let all = lines.flatMap(\.fulls)
         var first = all.count - 1
-        if let fulls { first = min(first, all.count - max(1, fulls)) }
+        if let fulls {
+            let counted: [Int] = all.indices.filter { !extra.contains(all[$0]) }
+            first = min(first, counted.count < fulls ? 0 : counted[counted.count - max(1, fulls)])
+        }
         if let milliseconds {
             // The last one before the span is the base for its beginning.
             first = min(first, all.lastIndex { now - $0.at >= milliseconds } ?? 0)
@@ -57,17 +91,19 @@ package struct Retention: Hashable, Sendable {
     }
 
     /// The furthest backup of an earlier timeline, while the cluster is behind it. A cluster that lost its volume
-    /// starts again empty under the same ID, and a count must not let its empty backups replace the only real one.
+    /// starts again empty under the same ID, and its empty backups must not replace the only real one.
     private func spared(in lines: [Catalogue.Line]) -> BackupName? {
         let newest = lines.compactMap(\.fulls.last)
-        guard milliseconds == nil, let current = newest.last else { return nil }
+        guard let current = newest.last else { return nil }
         return newest.filter { $0.revision > current.revision }.max { $0.revision < $1.revision }
     }
 
     /// Of each cluster the newest full backup that is proven. Where the cluster never gave anything to compare with, the newest that could be restored.
-    package static func proven(in catalogue: Catalogue, cluster: UInt64? = nil, on target: any BackupTarget, _ stop: StopSign) throws -> Set<BackupName> {
+    private static func proven(in catalogue: Catalogue, on target: any BackupTarget, _ stop: StopSign) throws
+        -> Set<BackupName>
+    {
         var found: [UInt64: BackupName] = [:], restorable: [UInt64: BackupName] = [:]
-        for line in catalogue.lines.reversed() where cluster == nil || line.timeline.cluster == cluster {
+        for line in catalogue.lines.reversed() {
             let id = line.timeline.cluster
             for full in line.fulls.reversed() where found[id] == nil {
                 switch try BackupNote.read(full, from: target, stop).proof?.result {

@@ -31,6 +31,10 @@ package struct Verification: Sendable {
             Catalogue.Plan(full: full, deltas: [], point: .newest, reach: full.revision), wanted: note.keyHash, reason: "the cluster gave no hash of its keys", stop)
         var findings = [Finding(name: full, result: alone.result, reason: alone.reason)]
         let (deltas, reach) = line.chain(after: full.revision)
+        if full == line.fulls.last, let stranded = line.strandedDelta {
+            let reason = "revisions \(reach + 1) to \(stranded.revision - 1) are missing, so no restore reaches it"
+            findings.append(Finding(name: stranded, result: .failed, reason: reason))
+        }
         guard alone.result != .failed, !deltas.isEmpty else { return findings }
         // Another full backup on the way is the next thing to compare with: its hash is the cluster's, whichever way one comes there.
         var wanted = note.deltasHash
