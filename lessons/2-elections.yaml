@@ -51,8 +51,8 @@ steps:
       - restart: first
 
   - say: >
-      When a process dies, the operating system closes its connections, and these nodes react at once. (etcd itself
-      always waits for the timer.) But when a machine hangs or loses power, its connections stay open.
+      When a process dies, the operating system closes its connections. When a machine hangs or loses power, they stay
+      open. etcd's nodes must cope with both.
     view: overview
     shows: [LEADER, follower]
     pick: {second: leader}

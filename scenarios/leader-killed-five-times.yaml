@@ -26,7 +26,7 @@ steps:
       times: 5
       steps:
         - pick: {victim: leader}
-        - say: The leader dies as by SIGKILL. The others notice the broken connections and elect one of them.
+        - say: The leader dies as by SIGKILL. The others miss its heartbeats, and elect one of them.
           shows: killed
           fault: kill victim
         - wait: {for: another leader, within: 10s}

@@ -27,15 +27,9 @@ extension ReplicaOptions {
 ///
 /// `EmbeddedCluster.fault(_:)` breaks the cluster. Afterwards, also after an error, the nodes stop and their files are
 /// deleted.
+/// - Parameter options: by default the nodes fail as etcd does. `ReplicaOptions()` has the fast failover of `serve`.
 public func withCluster<Result>(
-    nodes: Int = 1, isolation: isolated (any Actor)? = #isolation, _ body: (EmbeddedCluster) async throws -> Result
-) async throws -> Result {
-    try await withCluster(nodes: nodes, options: ReplicaOptions(), body)
-}
-
-/// The same with options for the nodes. `ReplicaOptions.likeEtcd` gives them etcd's timing and errors.
-public func withCluster<Result>(
-    nodes: Int = 1, options: ReplicaOptions, isolation: isolated (any Actor)? = #isolation,
+    nodes: Int = 1, options: ReplicaOptions = .likeEtcd, isolation: isolated (any Actor)? = #isolation,
     _ body: (EmbeddedCluster) async throws -> Result
 ) async throws -> Result {
     var place = Array((temporaryFolder() + "/quarterdeck-cluster-XXXXXX").utf8CString)

@@ -61,7 +61,7 @@ enum Manual {
         ("quarterdeck attach --endpoints host1:2379,host2:2379 --user root", "The console on a running cluster:"),
         ("quarterdeck learn", "A course on etcd and Raft, on a live cluster:"),
         ("quarterdeck test -- ./program", "Your program, with the faults that break clients of etcd:"),
-        ("quarterdeck playground --fail-like-etcd -- make check", "Tests on a cluster that fails as etcd does:"),
+        ("quarterdeck playground -- make check", "Tests on a cluster that fails as etcd does:"),
         ("quarterdeck fault isolate leader for 10s", "Inject a fault into the running playground:"),
         ("quarterdeck scenario leader-killed-five-times --json", "A scripted experiment, for scripts:"),
         ("quarterdeck run Procfile.dev --base-port 6000", "The services of a Procfile, side by side:"),

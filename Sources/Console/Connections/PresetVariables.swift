@@ -10,14 +10,11 @@ package struct PresetVariables: Sendable {
     package var endpoints: [String]
     /// The advertised addresses of the nodes, and those of removed nodes.
     private var otherEndpoints: [String] = []
-    /// The addresses at which scripts expect the playground, and which reach another server.
-    private var foreignEndpoints: [String] = []
 
-    package init(values: [String: String], endpoints: [String], otherEndpoints: [String], foreignEndpoints: [String]) {
+    package init(values: [String: String], endpoints: [String], otherEndpoints: [String]) {
         self.otherEndpoints = otherEndpoints
         self.values = values
         self.endpoints = endpoints
-        self.foreignEndpoints = foreignEndpoints
     }
 
     /// Trusts the environment, for a process that cannot find the playground's file. nil: there is no playground.
@@ -28,13 +25,7 @@ package struct PresetVariables: Sendable {
     }
 
     package func isOfPlayground(_ endpoint: String) -> Bool {
-        !isForeign(endpoint) && Self.list(endpoints + otherEndpoints, has: endpoint)
-    }
-
-    package func isForeign(_ endpoint: String) -> Bool { Self.list(foreignEndpoints, has: endpoint) }
-
-    private static func list(_ list: [String], has endpoint: String) -> Bool {
-        !Set(list.flatMap(addresses)).isDisjoint(with: addresses(of: endpoint))
+        !Set((endpoints + otherEndpoints).flatMap(Self.addresses)).isDisjoint(with: Self.addresses(of: endpoint))
     }
 
     /// The addresses that a client may dial for this endpoint.

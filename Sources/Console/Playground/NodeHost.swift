@@ -58,7 +58,10 @@ package protocol NodeHost: AnyObject, Sendable {
     /// nil: clients need no login.
     var logins: LoginGate? { get }
     /// Replaces the data of all nodes by those of a snapshot. No node may run.
-    func restore(from snapshot: String) async throws
+    /// - Parameter bump: as in `RevisionBump`. 0 keeps the revision and the history.
+    func restore(from snapshot: String, bump: UInt64) async throws
+    /// False: the restore tool of this old etcd takes only a `bump` of 0.
+    var canBumpRevision: Bool { get }
 
     /// nil: these nodes do not have slow motion.
     var time: ClusterTime? { get }
@@ -91,7 +94,10 @@ extension NodeHost {
     package var clients: ClientMonitor? { nil }
     package var credentials: PlaygroundCredentials { PlaygroundCredentials() }
     package var logins: LoginGate? { nil }
-    package func restore(from snapshot: String) async throws { throw NodeHostError("these nodes cannot be restored") }
+    package func restore(from snapshot: String, bump: UInt64) async throws {
+        throw NodeHostError("these nodes cannot be restored")
+    }
+    package var canBumpRevision: Bool { true }
     package var time: ClusterTime? { nil }
     package var timeLag: TimeSpan { .zero }
     package func flushTimeReports() async {}
@@ -102,7 +108,6 @@ extension NodeHost {
         let site = (self as? any NodeOwner)?.site
         return PlaygroundAccess(
             endpoints: nodes.map { credentials.url(of: $0, isBare: true) }, credentials: credentials,
-            foreignEndpoints: site?.foreignEndpoints,
             advertisedEndpoints: site.map { nodes.map($0.network.advertisedEndpoint) })
     }
 }
@@ -162,8 +167,10 @@ package struct PlaygroundOptions: Hashable, Sendable {
     package var basePort: Int?
     /// The client ports that a compose file has for the first nodes. nil: the node gets its usual port.
     package var publishedPorts: [Int?] = []
-    /// The ports at which the project's scripts expect their cluster. etcdctl may not write to another server there.
+    /// All client ports of a compose file. The project's scripts expect their cluster there.
     package var projectPorts: [Int] = []
+    /// The user's programs start beside the nodes, so no other server may have the ports that they expect.
+    package var startsPrograms = false
     package var network = PlaygroundNetwork.loopback
     package var heartbeatMilliseconds = 100
     package var electionMilliseconds = 1000
@@ -188,11 +195,18 @@ package struct PlaygroundOptions: Hashable, Sendable {
     /// The user's own password for root. nil: a random one.
     package internal(set) var rootPassword: String?
     /// Our own nodes have etcd's timing and errors.
-    package var failsLikeEtcd = false
+    package var failsLikeEtcd = true
+    /// The data are from a protected source, so other users must not reach them without a login or a certificate.
+    package var isPrivate = false
     /// Scenarios may have `run` steps.
     package var mayRunCommands = false
     /// The program that runs nodes as processes, and restores snapshots.
     package var executable = OwnExecutable.path
+
+    /// Whether the playground itself demands a login or a certificate.
+    package var checksClients: Bool { usesAuth || usesTLS && !admitsWithoutCertificate }
+    /// Whether the client ports close the connections of other users.
+    package var admitsOnlyOwner: Bool { isPrivate && !checksClients && network.listen == .loopback }
 
     /// The data directory has the password as text, so a slower hash would protect nothing.
     static let bcryptCost = 4

@@ -27,6 +27,7 @@ package enum PlaygroundLauncher {
         let keeper = try options.directory ?? PlaygroundDirectory(options.dataDirectory, basePort: options.basePort)
         let places = try keeper.kept.map { try claim($0.nodes, in: keeper, claims) } ?? newNodes(options, claims)
         let nodes = places.map(\.hosted)
+        if options.startsPrograms { try ExpectedPorts.requireNoOtherServer(options, kept: keeper.kept?.layout) }
         if let directory = options.dataDirectory { try check(directory, for: nodes) }
         try PlaygroundCredentials.refuseForeignFiles(options)
         try PlaygroundCredentials.refuseOtherPassword(options)
@@ -39,9 +40,8 @@ package enum PlaygroundLauncher {
             claims: claims)
         let base = places[0].port - 10 * (places[0].number - 1)
         let isSpaced = places.count > 1 && places.allSatisfy { $0.port == base + 10 * ($0.number - 1) }
-        site.basePort = options.basePort ?? (isSpaced ? base : nil)
-        let expected = Set(options.projectPorts + (options.basePort == nil ? [customaryPorts[0]] : []))
-        site.foreignEndpoints = expected.sorted().flatMap { foreignEndpoints(beside: nodes, port: $0) }
+        site.basePort = isSpaced ? base : places.count == 1 ? options.basePort : nil
+        site.marks = ExpectedPorts.mark(nodes.map(\.clientPort), areTemporary: isTemporary)
         site.network = options.network
         site.electionTimeout = .milliseconds(options.electionMilliseconds)
         (site.keeper, site.skipsHashCheck) = (keeper, options.skipsHashCheck)
@@ -72,22 +72,18 @@ package enum PlaygroundLauncher {
     /// program has that port or its peer port.
     package static func defaultPortWarning(for nodes: [HostedNode], port: Int = 2379) -> String? {
         guard let first = nodes.first else { return nil }
-        guard let foreign = foreignEndpoints(beside: nodes, port: port).first else {
-            let isOurs = nodes.contains { [$0.clientPort, $0.peerPort].contains(port + 1) || $0.clientPort == port }
-            guard !isOurs, !PortClaims().claimFree([port + 1]) else { return nil }
-            let cause = "the peer port \(port + 1) belongs to another program"
-            return "\(cause), so the playground is at \(first.clientEndpoint)"
-        }
         let risk = "A client that does not use ETCDCTL_ENDPOINTS may reach that program"
-        return foreign.hasPrefix("[")
-            ? "another program has port \(port) of ::1, which localhost may mean. \(risk)"
-            : "port \(port) belongs to another program, so the playground is at \(first.clientEndpoint). \(risk)"
-    }
-
-    /// The loopback addresses at which another program has this port. Many resolvers try ::1 first.
-    static func foreignEndpoints(beside nodes: [HostedNode], port: Int) -> [String] {
-        let isTaken = !nodes.contains { $0.clientPort == port } && !PortClaims().claimFree([port])
-        return (isTaken ? ["127.0.0.1:\(port)"] : []) + (LoopbackPort.isTakenOnIPv6(port) ? ["[::1]:\(port)"] : [])
+        let isOurs = nodes.contains { $0.clientPort == port }
+        if !isOurs, !PortClaims().claimFree([port]) {
+            return "port \(port) belongs to another program, so the playground is at \(first.clientEndpoint). \(risk)"
+        }
+        // Many resolvers try ::1 first.
+        if LoopbackPort.isTakenOnIPv6(port) {
+            return "another program has port \(port) of IPv6, which localhost may mean. \(risk)"
+        }
+        let hasPeerPort = nodes.contains { [$0.clientPort, $0.peerPort].contains(port + 1) }
+        guard !isOurs, !hasPeerPort, !PortClaims().claimFree([port + 1]) else { return nil }
+        return "the peer port \(port + 1) belongs to another program, so the playground is at \(first.clientEndpoint)"
     }
 
     /// - Parameter number: `errno`.
@@ -157,7 +153,7 @@ package enum PlaygroundLauncher {
     /// The nodes that have a port in a compose file. Its ports are often adjacent, so a peer port may have to move.
     ///
     /// The project's clients would write to another server on such a port, so that is refused. etcd's default port is
-    /// the exception: the playground leaves it, as it does without a compose file, and guards it against etcdctl.
+    /// the exception: the playground leaves it, as it does without a compose file. See `ExpectedPorts`.
     private static func claim(published ports: [Int?], _ claims: PortClaims) throws -> [PlaygroundLayout.Node] {
         var claimed: [(number: Int, port: Int)] = []
         for case (let index, let port?) in ports.enumerated() {

@@ -280,7 +280,7 @@ extension Integration.FaultPhraseTests {
     }
 
     /// The follower passes the write on to a leader that cannot answer.
-    @Test(arguments: [[], ["--fail-like-etcd"], ["--fail-like-etcd", "--engine", "process"], ["--engine", "etcd"]])
+    @Test(arguments: [["--fast-failover"], [], ["--engine", "process"], ["--engine", "etcd"]])
     func aLostWriteFailsOnlyAsInEtcd(flags: [String]) async throws {
         // On a slow machine the election may be over before the write, so one lost write of several is enough.
         let script = """
@@ -292,7 +292,7 @@ extension Integration.FaultPhraseTests {
                 etcdctl put /a 1 || { lost=yes; break; }
                 fault reset data
             done
-            same $lost \(flags.isEmpty ? "no" : "yes")
+            same $lost \(flags == ["--fast-failover"] ? "no" : "yes")
             """
         try await run(script, flags)
     }

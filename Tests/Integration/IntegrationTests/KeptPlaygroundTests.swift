@@ -122,12 +122,13 @@ extension Integration.KeptPlaygroundTests {
         #expect(try String(contentsOf: file, encoding: .utf8) == "mine")
     }
 
-    @Test(arguments: [[], ["--leases"]]) func keysThatLoseTheirLeaseAreCounted(flags: [String]) async throws {
+    @Test(arguments: [[], ["--leases"], ["--no-leases"]]) func keysWithALeaseAreCounted(flags: [String]) async throws {
         let scratch = try Scratch()
         try write(#"{"key":"/a","value":"1","lease":"7b","lease_ttl":600}"# + "\n", to: "keys.jsonl", in: scratch)
         let result = try await run(new(1) + ["--from", "keys.jsonl"] + flags, in: scratch)
-        let isWarned = result.errors.contains("1 key with a lease became permanent")
-        #expect(result.status == 0 && isWarned == flags.isEmpty, "\(result.errors)")
+        let note =
+            flags == ["--no-leases"] ? "1 key had a lease, and will be permanent" : "1 key with a lease will expire"
+        #expect(result.status == 0 && result.errors.contains(note), "\(result.errors)")
     }
 
     @Test func onlyOurOwnCertificatesAreMadeAgain() async throws {
@@ -202,6 +203,18 @@ extension Integration.KeptPlaygroundTests {
             ["sh", "-c", line + " -- etcdctl --dial-timeout 60s --command-timeout 60s get a"],
             environment: scratch.scriptEnvironment(), in: scratch)
         #expect(try await again.exit(seconds: 240) == 0 && again.output == "a\nb\n", "\(line): \(again.errors)")
+    }
+
+    @Test func dataThatACleanerHasRemovedAreNotCalledKept() async throws {
+        let console = try PlaygroundConsole(nodes: 3, environment: ["XDG_STATE_HOME": ""])
+        try console.terminal.wait("a leader", seconds: 120) { $0.leaderRow != nil }
+        let temporary = console.temporary + "/" + (try #require(console.dataDirectories.first))
+        for node in ["n1", "n2", "n3"] { try FileManager.default.removeItem(atPath: "\(temporary)/\(node)") }
+        console.terminal.send("q")
+        try console.terminal.wait(for: "k keep data")
+        console.terminal.send("k")
+        #expect(try console.terminal.waitForExit(seconds: 120) == 1)
+        #expect(console.terminal.screen.text.contains("could not be kept"), "\(console.terminal.screen.text)")
     }
 
     // MARK: Users

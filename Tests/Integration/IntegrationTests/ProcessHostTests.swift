@@ -67,7 +67,8 @@ extension Integration {
             }
             // The words are `snapshot restore FILE --name NAME --data-dir FOLDER`.
             let tool = ["/bin/sh", "-c", "mkdir -p \"$7/new\" && { \(works) || [ $5 = n1 ]; }", "sh"]
-            let result = try? await PlaygroundSite.of(nodes, in: scratch).restore(from: "file", with: tool)
+            let site = try PlaygroundSite.of(nodes, in: scratch)
+            let result = try? await site.restore(from: "file", with: tool, flags: [])
             let left = try FileManager.default.subpathsOfDirectory(atPath: scratch.path).filter { $0.hasPrefix("n") }
             let data = works ? "new" : "old"
             #expect((result != nil) == works && left.sorted() == ["n1", "n1/\(data)", "n2", "n2/\(data)"], "\(left)")
@@ -88,6 +89,7 @@ private struct Sleeper: NodeProgram {
     let port: Int
     let engine = "sleep"
     let takesOrders = false
+    let canBumpRevision = false
     let faultSupport = FaultSupport()
     func command(for node: HostedNode) -> [String] { ["/bin/sleep", "1000"] }
     func address(of node: HostedNode) -> InnerAddress { InnerAddress(port: port) }

@@ -14,14 +14,12 @@ import Testing
         """
 
     /// Runs each line under one playground with TLS and a login, and returns the last line of each output.
-    /// Another server has port 2379, as far as the playground's file says.
     private func results(of lines: [String], installed: String? = standIn) throws -> [String] {
         let scratch = try Scratch()
         try installed?.write(toFile: scratch.file("etcdctl"), atomically: false, encoding: .utf8)
         chmod(scratch.file("etcdctl"), 0o755)
         let head: String = """
             own=$ETCDCTL_ENDPOINTS port=${ETCDCTL_ENDPOINTS##*:} quarterdeck=$1
-            sed -i 's/"foreignEndpoints":\\[\\]/"foreignEndpoints":["127.0.0.1:2379"]/' "${PATH%%:*}/../playground.json"
 
             """
         let script: String = head + lines.map { "(\($0)) 2>&1 | tail -1 >>results\n" }.joined()
@@ -40,11 +38,9 @@ import Testing
         let results: [String] = try results(of: cases.map(\.line), installed: installed)
         try #require(results.count == cases.count, "\(results)")
         for ((line, wanted), found) in zip(cases, results) {
-            #expect(wanted == Self.refusal ? found.contains(wanted) : found == wanted, "\(line): \(found)")
+            #expect(found == wanted, "\(line): \(found)")
         }
     }
-
-    private static let refusal: String = "is not the playground, so nothing was written"
 
     @Test func aVariableYieldsToItsFlagAndOtherAddressesGetNoCredentials() throws {
         try expect([
@@ -63,27 +59,6 @@ import Testing
             ("ETCDCTL_CACERT=its etcdctl --endpoints=db:1 put a 1", "CACERT"),
             ("etcdctl -d example.test get a", "ENDPOINTS"),
         ])
-    }
-
-    @Test func aWriteToTheDefaultAddressOfAnotherServerIsRefused() throws {
-        let writes: [String] = [
-            "etcdctl --endpoints=localhost:2379 del '' --from-key",
-            "etcdctl put a 1 --endpoints http://127.0.0.1:2379/",
-            "etcdctl --endpoints=$own,0.0.0.0:2379 lease grant 5",
-            "etcdctl --endpoints=:2379 txn </dev/null",
-            "ETCDCTL_ENDPOINTS=LocalHost:2379 etcdctl user add a:b",
-            "env -u ETCDCTL_ENDPOINTS etcdctl compact 1",
-            "env -i $(command -v etcdctl) put a 1",
-            "etcdctl make-mirror 127.0.0.1:2379",
-            "ETCDCTL_API=2 etcdctl -C http://localhost:2379 rm --recursive /a",
-            "$quarterdeck ctl --endpoints=localhost:2379 put a 1",
-        ]
-        let others: [String] = [
-            "--endpoints=localhost:2379 get a", "--endpoints=localhost:2379 endpoint health",
-            "--endpoints=localhost:2379 put --help", "--endpoints=localhost:2379 snapshot restore a.db",
-            "--endpoints=localhost:2379 version", "--endpoints=db:2379 put a 1",
-        ]
-        try expect(writes.map { ($0, Self.refusal) } + others.map { ("etcdctl " + $0, "") })
     }
 
     @Test func aWrapperThatSearchesPathAgainDoesNotFindTheLink() throws {

@@ -43,18 +43,18 @@ import Testing
         #expect(output.last?.contains("publishes port \(port), which is not free") == true, "\(output)")
     }
 
-    @Test func etcdctlDoesNotWriteToAnotherServerOnAPublishedPort() throws {
+    /// The other server has the port that the playground leaves out.
+    @Test func noCommandStartsBesideAnotherServerOnAPublishedPort() throws {
         let service: String = "  etcd: {image: etcd, ports: ['\(port + 10):2379', '\(port):2379']}\n"
         let script: String = """
-            "$0" playground --nodes 1 --base-port $PORT -- sh -c '
-                for flags in "" "--base-port \(port + 20)"; do
-                    "$0" playground --config-file compose.yaml $flags -- etcdctl --endpoints=localhost:$PORT put a 1
-                    echo status $?
-                done
+            "$0" playground --nodes 1 --base-port $PORT --data-dir own -- sh -c '
+                "$0" playground --config-file compose.yaml -- etcdctl --endpoints=localhost:$PORT put a 1
+                echo status $?
                 etcdctl get a --count-only -w fields' "$0"
             """
         let output: [String] = try lines(services: service, script)
-        #expect(output.count { $0 == "status 128" } == 2 && output.last == "\"Count\" : 0", "\(output)")
+        #expect(output.contains("status 1") && output.last == "\"Count\" : 0", "\(output)")
+        #expect(output.contains { $0.contains("port \(port) belongs to another server") }, "\(output)")
     }
 
     @Test(arguments: [("embedded", "localhost"), ("process", "127.0.0.1")])

@@ -27,7 +27,6 @@ import Testing
         #expect(warning(at: port + 10)?.hasPrefix(expected) == true)
         #expect(warning(at: port) == nil)
         let moved: HostedNode = PlaygroundLayout.Node(number: 1, port: port + 10).hosted
-        #expect(PlaygroundLauncher.foreignEndpoints(beside: [moved], port: port) == ["127.0.0.1:\(port)"])
 
         // Seen from the port before it, the other program has the peer port.
         let beside: String? = PlaygroundLauncher.defaultPortWarning(for: [moved], port: port - 1)

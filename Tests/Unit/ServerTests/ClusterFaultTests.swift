@@ -58,7 +58,7 @@ import Testing
 
     /// The follower has passed the write on to a leader that cannot answer.
     @Test(arguments: [false, true]) func aWriteThatTheLeaderLostFailsOnlyAsInEtcd(isLikeEtcd: Bool) async throws {
-        try await withCluster(nodes: 3, options: isLikeEtcd ? .likeEtcd : ReplicaOptions()) { cluster in
+        func write(to cluster: EmbeddedCluster) async throws {
             let client = try client(of: cluster, node: 1)
             try await cluster.fault("lead n1")
             _ = try await client.put("a", "1")
@@ -68,5 +68,6 @@ import Testing
             #expect(try await client.get("a")?.valueText == (isLikeEtcd ? "1" : "2"))
             await client.close()
         }
+        try await isLikeEtcd ? withCluster(nodes: 3, write) : withCluster(nodes: 3, options: ReplicaOptions(), write)
     }
 }

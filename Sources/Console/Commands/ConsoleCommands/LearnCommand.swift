@@ -56,7 +56,7 @@ package struct LearnCommand: ParsableCommand {
         do { (played, page) = try Course().lesson(lesson) } catch { throw CommandFailure(description: error.description, status: ScenarioCommand.badFile) }
         var options = played.playground(engine: .embedded)
         options.basePort = basePort
-        options.mayRunCommands = mayRunCommands
+        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands)
         if check { return try ScenarioCommand.play(played, options) }
         if let step, !(1...played.pages.count).contains(step) { throw CommandFailure(description: "--step \(step): the lesson has \(played.pages.count) steps", status: EX_USAGE) }
         guard isatty(STDIN_FILENO) != 0, isatty(STDOUT_FILENO) != 0 else {

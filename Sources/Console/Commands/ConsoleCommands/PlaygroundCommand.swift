@@ -22,7 +22,7 @@ package struct PlaygroundCommand: ParsableCommand {
             --ready-file and --etcd-flags. etcd's own variables, such as ETCD_MAX_TXN_OPS, configure the nodes.
 
             Example:
-              quarterdeck playground --fail-like-etcd -- go test ./...
+              quarterdeck playground -- go test ./...
             """
     )
 
@@ -84,9 +84,9 @@ package struct PlaygroundCommand: ParsableCommand {
         let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
         let printsJSON = program.isEmpty && !hasTerminal && !console.plain
         let variables = PlaygroundVariables.effective(environment, typed: CommandLine.arguments)
-        var setup = try playground.setup(variables: variables, environment: environment)
+        var setup = try playground.setup(network: network, variables: variables, environment: environment)
         var options = setup.options
-        options.network = network
+        if !program.isEmpty { options.startsPrograms = true }
         if printsJSON || !program.isEmpty, let reason = options.directory?.kept?.missingQuorum {
             throw CommandFailure(description: reason)
         }

@@ -36,8 +36,7 @@ package struct PlaygroundFlags: ParsableArguments {
     var tls = false
     @Flag(help: "Enable authentication, and create the users root and app. ETCD_ROOT_PASSWORD sets their password.")
     var auth = false
-    @Flag(help: "Fail over as slowly as etcd, and with its errors. By default, our nodes recover faster.")
-    var failLikeEtcd = false
+    @Flag(exclusivity: .chooseLast) var failover: FailoverFlag = .failLikeEtcd
     @Option(
         parsing: .unconditionalSingleValue,
         help: ArgumentHelp(
@@ -83,7 +82,8 @@ package struct PlaygroundFlags: ParsableArguments {
         var options = PlaygroundOptions(engine: engine, nodeCount: nodes, basePort: basePort)
         options.dataDirectory = dataDirectory.map(Paths.expanded)
         (options.usesTLS, options.usesAuth) = (tls, auth)
-        options.failsLikeEtcd = failLikeEtcd
+        options.failsLikeEtcd = failover == .failLikeEtcd
+        options.startsPrograms = procfile != nil
         (options.maxRequestBytes, options.skipsHashCheck) = (maxRequestBytes, seed.skipsHashCheck)
         return options
     }
@@ -92,11 +92,13 @@ package struct PlaygroundFlags: ParsableArguments {
     /// a password, so call it before signals are taken.
     /// - Parameter variables: those that stand for flags which were not typed.
     /// - Parameter environment: has etcd's variables.
-    func setup(variables: [String: String] = [:], environment: [String: String] = ProcessInfo.processInfo.environment)
-        throws -> PlaygroundSetup
-    {
+    func setup(
+        network: PlaygroundNetwork = .loopback, variables: [String: String] = [:],
+        environment: [String: String] = ProcessInfo.processInfo.environment
+    ) throws -> PlaygroundSetup {
         if from == nil { try self.seed.refuseWithoutSource() }
         var options = options
+        options.network = network
         let directory: PlaygroundDirectory
         do {
             directory = try PlaygroundDirectory(options.dataDirectory, basePort: basePort)
@@ -109,8 +111,12 @@ package struct PlaygroundFlags: ParsableArguments {
             try refuseContradictions(to: kept, in: name, variables: variables)
             options.adopt(kept, engine: givenEngine)
         }
-        let notes = try setEtcdFlags(of: &options, variables: variables, environment: environment)
+        var notes = try setEtcdFlags(of: &options, variables: variables, environment: environment)
         if let kept = directory.kept {
+            if kept.layout.isPrivate == true {
+                let protection: SourceProtection = kept.demandsLogin ? .ownUsers : .credentials
+                notes += try protection.apply(to: &options, source: "the source of the data in \(name)")
+            }
             let unread = from == nil ? [] : ["\(name) has data, so the playground opens them and does not read --from"]
             let undone = directory.hasUndoneRestore ? ["a restore did not finish, so \(name) has its earlier data"] : []
             return PlaygroundSetup(options: options, seed: nil, notes: undone + kept.notes + unread + notes)
@@ -122,6 +128,7 @@ package struct PlaygroundFlags: ParsableArguments {
                     + "Give --from again, or choose another --data-dir")
         }
         let seed = try PlaygroundSeed(from, self.seed)
+        notes += try seed.protection?.apply(to: &options, source: seed.name) ?? []
         directory.expectSeed(snapshot: seed.snapshot)
         let again =
             "the last --from did not finish, so it begins again. "

@@ -37,15 +37,16 @@ struct SeedFlags: ParsableArguments {
     fileprivate var forKeys: [String] {
         Self.given([
             "--keys": !keys.isEmpty, "--filter": filter.text != nil, "--map": !changes.mappings.isEmpty,
-            "--accept": !changes.accepted.isEmpty,
+            "--accept": !changes.accepted.isEmpty, "--no-leases": changes.leases == false,
         ])
     }
+    fileprivate var forLeases: [String] { changes.leases.map { [$0 ? "--leases" : "--no-leases"] } ?? [] }
     fileprivate var forSnapshots: [String] { Self.given(["--skip-hash-check": skipsHashCheck]) }
 
     private static func given(_ flags: KeyValuePairs<String, Bool>) -> [String] { flags.filter(\.value).map(\.key) }
 
     func refuseWithoutSource() throws {
-        guard let flag = (forFiles + forKeys + forSnapshots + Self.given(["--leases": changes.leases])).first
+        guard let flag = (forFiles + forKeys + forSnapshots + forLeases).first
         else { return }
         throw ValidationError("\(flag) is an option of --from: name a source with it")
     }
@@ -59,13 +60,15 @@ struct PlaygroundSeed: Sendable {
         case cluster(ReachedCluster)
     }
 
-    private let name: String
+    let name: String
+    /// nil: any user of this machine can read the source.
+    let protection: SourceProtection?
     private let source: Source
     private let words: [KeyWord]
     private let filter: KeyFilter?
     private let mapping: KeyMapping
     private let safeguard: Safeguard
-    private let grantsLeases: Bool
+    private let keepsLeases: Bool
 
     /// Reads a file once. A cluster is not asked yet.
     /// - Throws: `CommandFailure` for a source that cannot be used.
@@ -76,14 +79,16 @@ struct PlaygroundSeed: Sendable {
         }
         (words, mapping) = (try [KeyWord](parsing: flags.keys), try flags.changes.mapping())
         filter = try flags.filter.parsed()
-        (safeguard, grantsLeases) = (try flags.read.safeguard(flags.changes), flags.changes.leases)
+        (safeguard, keepsLeases) = (try flags.read.safeguard(flags.changes), flags.changes.leases ?? true)
         let path = Paths.expanded(given)
         if TransferFile.isSnapshot(path) {
             try refuse(flags.forFiles + flags.forKeys, for: "a snapshot")
             (name, source) = (given, .snapshot(path: path))
+            protection = SourceProtection(file: path, isSnapshot: true)
             if let warning = SnapshotAlarms(path).warning { Say.complain(warning) }
         } else if given == "-" || access(path, F_OK) == 0 {
             try refuse(flags.forSnapshots, for: "not a snapshot")
+            protection = SourceProtection(file: given == "-" ? given : path, isSnapshot: false)
             var read = flags.read
             read.format = read.format ?? flags.fromFormat
             do {
@@ -101,6 +106,7 @@ struct PlaygroundSeed: Sendable {
             try refuse(flags.forFiles + flags.forSnapshots, for: "a cluster")
             let cluster = try ReachedCluster.find(flags.source.flags(given), environment: [:])
             (name, source) = (cluster.name, .cluster(cluster))
+            protection = SourceProtection(cluster.options)
         }
         guard case .file(let input) = source else { return }
         // An empty cluster has no keys that a wrong guess could remove.
@@ -118,10 +124,10 @@ struct PlaygroundSeed: Sendable {
     }
 
     /// Writes the keys. The nodes have begun with those of a snapshot.
-    /// - Returns: a warning if keys have lost their leases.
+    /// - Returns: a note if keys have leases.
     func fill(_ client: EtcdClient) async throws -> String? {
         var order = ClusterWriter.Order()
-        (order.pace, order.grantsLeases, order.canResume) = (Pace(isHurried: true), grantsLeases, false)
+        (order.pace, order.keepsLeases, order.canResume) = (Pace(isHurried: true), keepsLeases, false)
         let writer = ClusterWriter(client, order)
         do {
             switch source {
@@ -138,9 +144,8 @@ struct PlaygroundSeed: Sendable {
         } catch let error where !(error is CancellationError) {
             throw CommandFailure(description: "--from \(name): \(error)")
         }
-        guard writer.tally.unleased > 0 else { return nil }
-        let remedy = grantsLeases ? "The source does not have the leases' times" : "--leases grants the leases again"
-        return "--from: \(Format.plural(Int64(writer.tally.unleased), "key")) with a lease became permanent. \(remedy)"
+        let notes: [String] = writer.tally.leaseNotes
+        return notes.isEmpty ? nil : "--from: " + notes.joined(separator: "; ")
     }
 
     private func copy(_ cluster: ReachedCluster, to writer: ClusterWriter, _ order: ClusterWriter.Order) async throws {

@@ -41,7 +41,7 @@ enum PlaygroundVariables {
         }
         switch value.lowercased() {
         case "true", "1": return "--\(flag)"
-        case "false", "0": return nil
+        case "false", "0": return flag == "fail-like-etcd" ? "--fast-failover" : nil
         default: throw ValidationError("give true or false")
         }
     }

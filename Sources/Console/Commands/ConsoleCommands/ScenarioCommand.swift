@@ -45,6 +45,7 @@ package struct ScenarioCommand: ParsableCommand {
     var basePort: Int?
     @Flag(name: .customLong("allow-run"), help: "Allow the file's `run` steps to execute commands.")
     var mayRunCommands = false
+    @Flag(exclusivity: .chooseLast) var failover: FailoverFlag = .failLikeEtcd
     @OptionGroup var console: ConsoleFlags
 
     /// Of a file that cannot be used, and of a scenario that these nodes cannot play.
@@ -71,7 +72,8 @@ package struct ScenarioCommand: ParsableCommand {
         }
         var options = played.playground(engine: engine)
         options.basePort = basePort
-        options.mayRunCommands = mayRunCommands
+        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands)
+        options.failsLikeEtcd = failover == .failLikeEtcd
         if screen { return try PlaygroundCommand.open(options, console: console, scenario: played) }
         try ScenarioCommand.play(played, options, json: json, record: console.record)
     }

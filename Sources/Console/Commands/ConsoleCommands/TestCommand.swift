@@ -198,9 +198,7 @@ package struct TestCommand: ParsableCommand {
     private func test() throws -> (TestReport, ExitCode?) {
         let plan = try plan()
         try playground.refuseKeptData(to: "a test would change")
-        var flags = playground
-        flags.failLikeEtcd = true
-        let setup = try flags.setup()
+        let setup = try playground.setup()
         setup.notes.forEach(Say.complain)
         let signals = SignalInbox.install()
         let mailbox = Mailbox()
@@ -208,7 +206,8 @@ package struct TestCommand: ParsableCommand {
         let tester = Tester(plan, program: name, mailbox: mailbox, printer: screen ? nil : printer)
         let services = try playground.services(extra: [TraceRecorder.exemptionVariable: "1"], mailbox) { _, _, _ in }
         let start = PlaygroundStart(companions: [setup] + services + [tester], snapshot: setup.seed?.snapshot)
-        let options = setup.options
+        var options = setup.options
+        options.startsPrograms = true
         var console = console
         let folder = try console.record == nil ? temporaryPlace() : nil
         console.record = console.record ?? folder?.joined(path: "recording")

@@ -3,9 +3,9 @@ import NIOCore
 import NIOPosix
 import QuarterdeckProcesses
 
-/// Has the peer ports of our own nodes in a playground with TLS or a login. Peers have neither, so it passes on only
-/// the connections of this user. A port is open only while its node runs: after a refused connection, the other
-/// nodes do not wait for an election timeout.
+/// Has the peer ports of our own nodes in a playground with TLS, a login or private data. Peers prove nothing, so it
+/// passes on only the connections of this user. A port is open only while its node runs: with the fast failover, the
+/// other nodes do not wait for an election timeout after a refused connection.
 final class PeerRelay: @unchecked Sendable {
     // @unchecked: `listeners` is confined to `loop`.
     let inner: InnerAddresses

@@ -24,9 +24,6 @@ package struct PlaygroundAccess: Hashable, Codable, Sendable {
     package var control: Control?
     /// The links of `CtlProgram`. nil: they could not be made.
     package var toolFolder: String?
-    /// The addresses at which scripts expect the nodes, and which another server had at the start.
-    /// nil: a playground of 1.0.
-    package var foreignEndpoints: [String]?
     /// The same nodes under the host of `--advertise`.
     var advertisedEndpoints: [String]?
     /// Of removed nodes. A running script still has them in its variable.
@@ -61,8 +58,7 @@ package struct PlaygroundAccess: Hashable, Codable, Sendable {
     var preset: PresetVariables {
         PresetVariables(
             values: variables.filter { $0.key.hasPrefix("ETCDCTL_") }, endpoints: endpoints,
-            otherEndpoints: (advertisedEndpoints ?? []) + (formerEndpoints ?? []),
-            foreignEndpoints: foreignEndpoints ?? [])
+            otherEndpoints: (advertisedEndpoints ?? []) + (formerEndpoints ?? []))
     }
 
     /// The environment of a program. It has none of the variables that name another cluster or a login there.

@@ -22,6 +22,9 @@ final class ClientProxy: @unchecked Sendable {
     private let address: PlaygroundNetwork.ListenAddress
     private let tls: ProxyTLS?
     private let tap: (any CallTap)?
+    private let admitsOnlyOwner: Bool
+    /// nil: the nodes refuse web pages themselves.
+    private let webAccess: HTTPAccess?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let loop: any EventLoop
     private var listeners: [MemberID: any Channel] = [:]
@@ -31,8 +34,10 @@ final class ClientProxy: @unchecked Sendable {
 
     init(
         at address: PlaygroundNetwork.ListenAddress, inner: InnerAddresses, isReserved: Bool,
-        tls: ProxyTLS?, innerTLS: InnerTLS?, tap: (any CallTap)?
+        tls: ProxyTLS?, innerTLS: InnerTLS?, tap: (any CallTap)?, admitsOnlyOwner: Bool, webAccess: HTTPAccess?
     ) {
+        self.admitsOnlyOwner = admitsOnlyOwner
+        self.webAccess = webAccess
         self.address = address
         self.tls = tls
         self.innerTLS = innerTLS
@@ -91,6 +96,7 @@ final class ClientProxy: @unchecked Sendable {
     }
 
     private func accept(_ channel: any Channel, _ node: MemberID, _ target: SocketAddress) throws {
+        if admitsOnlyOwner, !channel.isFromThisUser { throw ChannelError.operationUnsupported }
         let observed = try monitor.observe(channel, of: node, isProxy: true)
         let connection = LinkConnection(channel, to: target) { [weak self] in self?.connections[$0] = nil }
         connections[ObjectIdentifier(connection)] = (connection, node)
@@ -106,6 +112,7 @@ final class ClientProxy: @unchecked Sendable {
         }
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(tls.handler()) }
+        if let webAccess { try pipeline.addHandler(OriginGate(webAccess, isSecure: tls != nil)) }
         let sniffer = CallSniffer(CallObservers(observed, member: node, tap: tap))
         try pipeline.addHandlers(sniffer, LinkHandler(connection, .asking))
     }

@@ -6,6 +6,7 @@ import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import Server
 
 /// Carries out the `DataFault`s of a `FaultBoard`, and keeps the snapshots and leases that they need later.
 package actor DataFaults {
@@ -25,6 +26,8 @@ package actor DataFaults {
     /// nil: writes cannot bring them back.
     private var startingData: StartingData?
     private var savedSnapshot: String?
+    /// By how much the last reset has raised the revision of its snapshot. The next one must get above that.
+    private var resetBump: UInt64 = 0
     /// The member that has the alarm of `fill quota`. It may have been removed since.
     private var quotaMember: MemberID?
     private var rivals: [String: LeaseID] = [:]
@@ -269,7 +272,12 @@ package actor DataFaults {
         } catch {
             // A new login, a removed member or a damaged node. New files undo all of these.
         }
-        let detail = try await restore(snapshot, board)
+        var snapshot: String? = snapshot
+        if data.host.canBumpRevision {
+            resetBump += RevisionBump.standard
+            snapshot = try snapshot ?? emptySnapshot()
+        }
+        let detail = try await restore(snapshot, bump: resetBump, board)
         try await data.survey.awaitAllFollowing()
         do {
             try await data.endAlarms()
@@ -285,10 +293,16 @@ package actor DataFaults {
         return detail
     }
 
-    private func restore(_ snapshot: String?, _ board: FaultBoard) async throws -> String {
+    private func emptySnapshot() throws -> String {
+        let path: String = try place(of: "empty.db")
+        try SnapshotExport.saveEmpty(to: path)
+        return path
+    }
+
+    private func restore(_ snapshot: String?, bump: UInt64 = 0, _ board: FaultBoard) async throws -> String {
         try await killAll(board)
         do {
-            try await data.restore(from: snapshot) { @Sendable in
+            try await data.restore(from: snapshot, bump: bump) { @Sendable in
                 guard let failure = await self.startAll(board) else { return }
                 try await self.killAll(board)
                 throw failure
@@ -300,7 +314,7 @@ package actor DataFaults {
         try note { $0 = LastingFaults() }
         await forgetFaults(of: board)
         try await data.awaitLeader()
-        return "the nodes have restarted, and the revision has gone back"
+        return "the nodes have restarted, and the " + (bump > 0 ? "history is compacted" : "revision has gone back")
     }
 
     private func killAll(_ board: FaultBoard) async throws {

@@ -206,8 +206,9 @@ package struct PlaygroundData: Sendable {
     /// No node may run. After an error the nodes have their data as before.
     /// - Parameters:
     ///   - snapshot: nil: the nodes found a new, empty cluster at their next start.
+    ///   - bump: as in `RevisionBump`. With 0 the revision goes back, which is a fault that clients must survive.
     ///   - start: starts the nodes on the new data. If it throws, it must leave no node running.
-    package func restore(from snapshot: String?, start: () async throws -> Void = {}) async throws {
+    package func restore(from snapshot: String?, bump: UInt64 = 0, start: () async throws -> Void = {}) async throws {
         guard host.statuses().allSatisfy({ if case .dead = $0.process { true } else { false } }) else {
             throw NodeHostError("a node runs")
         }
@@ -215,7 +216,7 @@ package struct PlaygroundData: Sendable {
         do {
             try old.setAside(host.nodes)
             func begin() async throws {
-                if let snapshot { try await host.restore(from: snapshot) }
+                if let snapshot { try await host.restore(from: snapshot, bump: bump) }
                 renewLogin()
                 try await start()
             }

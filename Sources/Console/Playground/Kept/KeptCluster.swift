@@ -13,6 +13,8 @@ package struct KeptCluster: Sendable {
     package private(set) var nodes: [PlaygroundLayout.Node] = []
     /// Facts that the user should know, one sentence each.
     package private(set) var notes: [String] = []
+    /// The data have authentication on.
+    package private(set) var demandsLogin = false
     /// The voters that the playground does not run.
     private var otherVoters: [Member] = []
 
@@ -36,6 +38,7 @@ package struct KeptCluster: Sendable {
         {
             stored.add(found)
         }
+        demandsLogin = stored.isAuthEnabled
         layout.nodes.removeAll { stored.removed.contains($0.hosted.id) }
         for number in numbers where !layout.nodes.contains(where: { $0.number == number }) {
             notes.append("n\(number) is not a member of the cluster in \(name), and does not start")

@@ -94,6 +94,8 @@ package final class PlaygroundDirectory: Sendable {
             ?? PlaygroundLayout(engine: options.engine, size: nodes.count, nodes: nodes, tls: false, auth: false)
         (layout.engine, layout.tls, layout.auth) = (options.engine, options.usesTLS, options.usesAuth)
         layout.admitsWithoutCertificate = options.admitsWithoutCertificate ? true : nil
+        // The data of an unfinished seeding stay in the directory, but no node serves them.
+        layout.isPrivate = options.isPrivate ? true : nil
         let flags: [String] = options.etcdFlags.lastingArguments
         layout.etcdFlags = flags.isEmpty ? nil : flags
         let (isSeeded, snapshot, isLocked) = state.withLock { ($0.isSeeded, $0.snapshot, $0.lock != nil) }
@@ -182,6 +184,7 @@ package final class PlaygroundDirectory: Sendable {
     /// - Returns: their new directory, and the reason if that is still among the temporary files.
     /// - Throws: `NodeHostError` with one line.
     package func keep(_ temporary: String) throws -> (path: String, obstacle: String?) {
+        try requireData(in: temporary)
         // The old name is removed when this process ends.
         let rescued = temporary + "-kept"
         guard rename(temporary, rescued) == 0 else {
@@ -192,9 +195,25 @@ package final class PlaygroundDirectory: Sendable {
             if name == CtlProgram.folderName { CtlProgram.removeLinks(in: rescued) }
             unlink(rescued.joined(path: name))
         }
-        // Without the file, the next start infers the layout.
-        try? state.withLock(\.layout)?.write(in: rescued)
+        // The file may say that only the owner is admitted, so the data must not open without it.
+        try state.withLock(\.layout)?.write(in: rescued)
         do { return (try Self.moveToState(rescued), nil) } catch { return (rescued, "\(error)") }
+    }
+
+    /// A cleaner may have removed the files while the nodes ran. A node that has restarted since has made new ones.
+    /// - Throws: `NodeHostError` with one line.
+    package func requireData(in directory: String) throws {
+        let nodes: [PlaygroundLayout.Node] = state.withLock(\.layout)?.nodes ?? []
+        let whole: Int = nodes.count { node in
+            let folder: String = directory.joined(path: node.name)
+            let log: String = folder + (StoredMembers.isOfEtcd(folder) ? "/member/wal" : "/member/log")
+            return (try? StoredMembers(node: folder)) != nil
+                && (try? FileManager.default.contentsOfDirectory(atPath: log))?.isEmpty == false
+        }
+        guard whole <= nodes.count / 2 else { return }
+        throw NodeHostError(
+            "another program has removed or damaged the nodes' files in \(Paths.abbreviated(directory)): "
+                + "\(whole) of \(nodes.count) nodes still have theirs")
     }
 
     private static func moveToState(_ source: String) throws -> String {

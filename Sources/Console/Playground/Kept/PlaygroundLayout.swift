@@ -51,6 +51,8 @@ package struct PlaygroundLayout: Codable, Equatable, Sendable {
     /// True: its TLS does not demand a certificate from clients.
     package var admitsWithoutCertificate: Bool?
     package var auth: Bool
+    /// True: the data are from a protected source.
+    package var isPrivate: Bool?
     /// The keys of `--from` are not all there yet.
     var seeding = false
     /// The members of the snapshot's cluster, in hexadecimal. A restore by etcd 3.4 leaves them in the database.
@@ -58,8 +60,17 @@ package struct PlaygroundLayout: Codable, Equatable, Sendable {
     /// The arguments of `--etcd-flags`, with the entries of its file. nil: there are none.
     package var etcdFlags: [String]?
 
-    /// Whether `--base-port` with this value means these ports.
-    package func hasBasePort(_ base: Int) -> Bool { nodes.allSatisfy { $0.port == base + 10 * ($0.number - 1) } }
+    /// False: the nodes have the customary ports, or the next free ones of that time.
+    var hasChosenPorts: Bool {
+        nodes.contains { !(0..<100).contains($0.port - PlaygroundLauncher.customaryPorts[$0.number - 1]) }
+    }
+
+    /// Whether `--base-port` with this value means these ports. If the first node had to leave etcd's default port,
+    /// its own port stands for all.
+    package func hasBasePort(_ base: Int) -> Bool {
+        let hasMoved: Bool = !hasChosenPorts && nodes[0].port != PlaygroundLauncher.customaryPorts[0]
+        return hasMoved && nodes[0].port == base || nodes.allSatisfy { $0.port == base + 10 * ($0.number - 1) }
+    }
 }
 
 extension PlaygroundLayout {

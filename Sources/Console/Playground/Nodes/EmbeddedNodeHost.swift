@@ -188,9 +188,9 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
         do { try await cluster.tearLog(id) } catch { throw NodeHostError("\(error)") }
     }
 
-    func restore(from snapshot: String) async throws {
+    func restore(from snapshot: String, bump: UInt64) async throws {
         guard nodes.allSatisfy({ cluster.node($0.id) == nil }) else { throw NodeHostError("a node runs") }
-        try await site.restore(from: snapshot, with: [executable])
+        try await site.restore(from: snapshot, with: [executable], flags: RevisionBump.flags(bump))
     }
 
     var faultSupport: FaultSupport { FaultSupport() }

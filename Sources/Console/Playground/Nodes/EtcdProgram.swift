@@ -10,6 +10,7 @@ import Synchronization
 struct EtcdProgram: NodeProgram {
     let engine: String
     let takesOrders = false
+    let canBumpRevision: Bool
     private let binary: String
     private let wrapper: String
     private let flags: SharedFlags
@@ -22,6 +23,7 @@ struct EtcdProgram: NodeProgram {
     /// - Throws: `NodeHostError` with one line.
     init(_ etcd: EtcdBinary, wrapper: String, options: PlaygroundOptions, site: PlaygroundSite) throws {
         engine = "etcd \(etcd.version)"
+        canBumpRevision = RevisionBump.neededRelease(inPlaceOf: Release(etcd.version)) == nil
         // The members may have another working directory.
         binary = URL(fileURLWithPath: etcd.path).path
         var site = site

@@ -83,6 +83,11 @@ extension PlaygroundOptions {
             status: EX_USAGE)
     }
 
+    /// The web pages that may send requests.
+    func webAccess() throws(CommandFailure) -> HTTPAccess {
+        try SharedFlags(etcdFlags.values.filter { ["cors", "host-whitelist"].contains($0.key) }).resolve().node.http
+    }
+
     /// The TLS versions and cipher suites of the client ports, without certificates.
     func proxySettings() throws(CommandFailure) -> TLSSettings {
         let flags = SharedFlags(etcdFlags.values.filter { SharedFlags.proxyNames.contains($0.key) })

@@ -15,9 +15,9 @@ struct PlaygroundSite: Sendable {
     var network = PlaygroundNetwork.loopback
     /// nil: the nodes listen on their client ports themselves.
     var proxy: ClientProxy?
-    /// Only with TLS or a login.
+    /// Only with TLS, a login or private data.
     var sockets: SocketFolder?
-    /// Only for our own nodes, with TLS or a login.
+    /// Only for our own nodes, with TLS, a login or private data.
     var relay: PeerRelay?
     var logins: LoginGate?
     let reservations = PortReservations()
@@ -30,8 +30,8 @@ struct PlaygroundSite: Sendable {
     var linkAddresses: InnerAddresses?
     /// nil: the nodes have the customary ports.
     var basePort: Int?
-    /// The forms of etcd's default address that the playground had to leave to another server.
-    var foreignEndpoints: [String] = []
+    /// Tells other playgrounds whether the data behind the client ports are temporary.
+    var marks: PortClaims?
 
     var nodes: [HostedNode] { roster.nodes }
     var discardsData: Bool { isTemporary && keeper?.isWanted != true }
@@ -66,7 +66,7 @@ struct PlaygroundSite: Sendable {
     /// Puts the playground's own listeners in front of the nodes, as far as engine and guards need them.
     /// - Throws: `NodeHostError` with one line.
     mutating func addProxies(for options: PlaygroundOptions, tap: (any CallTap)?) throws {
-        let isGuarded = options.usesTLS || options.usesAuth
+        let isGuarded = options.usesTLS || options.usesAuth || options.isPrivate
         guard isGuarded || options.engine != .embedded || tap != nil else { return }
         if isGuarded {
             sockets = try SocketFolder(dataDirectory: dataDirectory, isTemporary: isTemporary)
@@ -84,7 +84,8 @@ struct PlaygroundSite: Sendable {
         let proxy = try ClientProxy(
             at: network.listen, inner: InnerAddresses(), isReserved: isGuarded,
             tls: credentials.proxyTLS(options.proxySettings(), project: options.certificates),
-            innerTLS: innerTLS, tap: tap)
+            innerTLS: innerTLS, tap: tap, admitsOnlyOwner: options.admitsOnlyOwner,
+            webAccess: options.engine == .etcd ? options.webAccess() : nil)
         self.proxy = proxy
         logins = options.usesAuth ? LoginGate(proxy) : nil
         if options.engine == .etcd { linkAddresses = InnerAddresses() }
@@ -156,7 +157,7 @@ struct PlaygroundSite: Sendable {
     /// Gives each node the data of the snapshot, once it is restored for all of them. Data that count must be in
     /// `ReplacedData` by now.
     /// - Parameter program: the words before `snapshot restore`.
-    func restore(from snapshot: String, with program: [String]) async throws {
+    func restore(from snapshot: String, with program: [String], flags: [String]) async throws {
         let folders = nodes.map(directory)
         func removeNew() {
             for folder in folders { try? FileManager.default.removeItem(atPath: folder + ".new") }
@@ -166,7 +167,7 @@ struct PlaygroundSite: Sendable {
         try await withThrowingDiscardingTaskGroup { group in
             for (node, folder) in zip(nodes, folders) {
                 let place = membershipArguments(of: node, in: folder + ".new")
-                let command = program + ["snapshot", "restore", snapshot] + place
+                let command = program + ["snapshot", "restore", snapshot] + place + flags
                 group.addTask { try await Self.run(command + (skipsHashCheck ? ["--skip-hash-check"] : [])) }
             }
         }
@@ -191,6 +192,7 @@ struct PlaygroundSite: Sendable {
     func vacate() {
         reservations.release()
         claims.release()
+        marks?.release()
         keeper?.release()
         if discardsData { try? FileManager.default.removeItem(atPath: dataDirectory) }
     }

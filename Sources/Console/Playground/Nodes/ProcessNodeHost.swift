@@ -26,6 +26,8 @@ protocol NodeProgram: Sendable {
     func tearLog(of node: HostedNode) throws
     /// The words before `snapshot restore`.
     func restorer() throws -> [String]
+    /// Whether that command has `--bump-revision`.
+    var canBumpRevision: Bool { get }
     /// Called after the last node has ended.
     func shutDown() async
 }
@@ -279,9 +281,12 @@ final class ProcessNodeHost: NodeOwner {
         try program.tearLog(of: node(id))
     }
 
-    func restore(from snapshot: String) async throws {
+    var canBumpRevision: Bool { program.canBumpRevision }
+
+    func restore(from snapshot: String, bump: UInt64) async throws {
         guard nodes.allSatisfy({ processID($0.id) == nil }) else { throw NodeHostError("a node runs") }
-        try await site.restore(from: snapshot, with: program.restorer())
+        let flags: [String] = canBumpRevision ? RevisionBump.flags(bump) : []
+        try await site.restore(from: snapshot, with: program.restorer(), flags: flags)
     }
 
     func obey(_ plan: FaultPlan) async throws {

@@ -12,6 +12,7 @@ struct ServeProgram: NodeProgram {
 
     let engine = "processes"
     let takesOrders = true
+    let canBumpRevision = true
     let faultSupport = FaultSupport()
 
     func command(for node: HostedNode) -> [String] {

@@ -48,7 +48,7 @@ package final class PlaygroundStart: Sendable {
         var failure: (any Error)?
         await gate?.close(host)
         do {
-            if let snapshot { try await host.restore(from: snapshot) }
+            if let snapshot { try await host.restore(from: snapshot, bump: 0) }
             do { try await host.start() } catch { failure = NodeHostError("nodes did not start: \(error)") }
             var playground = RunningPlayground(
                 host: host, board: board, survey: try PlaygroundNodes(host, observer, client: client), client: client,

@@ -76,7 +76,6 @@ package struct Ctl: Sendable {
         var call: PlaygroundCall?
         if let preset, hasCommand("get"), !isCompletion {
             call = PlaygroundCall(words, to: self, preset: preset, environment: environment)
-            if let refusal = call?.refusal { end(refusal) }
             if call?.leavesPlayground == true {
                 let own: String = preset.endpoints.joined(separator: ",")
                 output.log("warn", "--endpoints does not name the playground", "playground", own)

@@ -4,7 +4,7 @@ import QuarterdeckConnections
 /// A command line of etcdctl in a script that runs under a playground.
 ///
 /// The script's author could not know of the playground's variables, and etcdctl refuses a flag beside its variable.
-/// This decides which variables yield, and whether the line may run. The line may be for any release of etcdctl.
+/// This decides which variables yield. The line may be for any release of etcdctl.
 struct PlaygroundCall {
     private let preset: PresetVariables
     private let environment: [String: String]
@@ -14,9 +14,6 @@ struct PlaygroundCall {
 
     /// The names that the v2 API of etcdctl 3.4 and 3.5 has for `--endpoints`.
     private static let oldFlags: [Flag] = [Flag("peers", short: "C", .strings, ""), Flag("endpoint", .strings, "")]
-    private static let localCommands: Set<String> = [
-        "completion", "help", "options", "snapshot restore", "snapshot status", "version",
-    ]
 
     init(_ words: [[UInt8]], to tool: Ctl, preset: PresetVariables, environment: [String: String]) {
         self.preset = preset
@@ -51,16 +48,6 @@ struct PlaygroundCall {
         path?.name == "lock" ? flags.arguments.count > 1 : path?.name == "watch" && flags.countBeforeDashes != nil
     }
 
-    /// Why the line must not run. nil: it may.
-    var refusal: Failure? {
-        guard let address = writtenEndpoints.first(where: preset.isForeign) else { return nil }
-        return Failure(
-            .badArguments,
-            "\(address) is not the playground, so nothing was written. Another server has that port, and the "
-                + "playground is at \(preset.endpoints.joined(separator: ",")). "
-                + "Stop that server, or let the script use the playground's ETCDCTL_ENDPOINTS")
-    }
-
     private var isForPlayground: Bool { !endpoints.isEmpty && endpoints.allSatisfy(preset.isOfPlayground) }
 
     /// Empty: DNS or a named cluster has them.
@@ -70,16 +57,6 @@ struct PlaygroundCall {
         }
         guard setting("context") == nil, setting("discovery-srv") == nil else { return [] }
         return setting("endpoints").map { ListText.words($0) } ?? flags.list("endpoints")
-    }
-
-    /// The endpoints at which the line may change something. An unknown command and `txn` count as changes.
-    private var writtenEndpoints: [String] {
-        guard !flags.bool("help") else { return [] }
-        guard let path else { return endpoints }
-        guard path.command.run != nil, !Self.localCommands.contains(path.name) else { return [] }
-        if path.name == "make-mirror" { return flags.arguments.map { String(decoding: $0, as: UTF8.self) } }
-        let isOffline: Bool = path.name == "defrag" && flags.isSet("data-dir")
-        return !isOffline && (path.name == "txn" || path.changesCluster(flags)) ? endpoints : []
     }
 
     /// The value of a flag, or else of its variable. nil: neither has one.
