@@ -1,3 +1,4 @@
+import Base
 import Client
 import Foundation
 import QuarterdeckTestSupport
@@ -48,6 +49,29 @@ extension Integration {
                 try await shell.expect("snapshot save a.db --cluster prod", "Snapshot saved")
                 try await shell.expect("ctl snapshot save b.db --cluster prod", "Snapshot saved")
                 try await shell.expect("attach --alerts --cluster stagin", "there are: ", status: 3)
+            }
+        }
+
+        @Test func ctlStaysWithinTheClustersPrefix() async throws {
+            try await withServers { cluster in
+                let shell = try await Shell(cluster)
+                try await shell.expect("clusters add team \(cluster.endpoints[0]) --prefix /team/", "added")
+                let lease = try await cluster.client.grantLease(ttlSeconds: 600, id: LeaseID(0x7b)).id
+                try await cluster.client.put("leased", "value", lease: lease)
+                let refusal = "only keys with the prefix /team/"
+                let lines = [
+                    "del  --prefix", "del k", "del /team/ --from-key", "del /team --prefix", "put k new", "get k",
+                    "lock k", "elect k p", "elect -l k", "lease revoke 7b", "make-mirror staging",
+                ]
+                for line in lines { try await shell.expect("ctl --cluster team \(line)", refusal, status: 1) }
+                try await shell.expect("ctl --cluster team watch k", refusal, status: 1)
+                try await shell.expect("ctl --cluster staging make-mirror team", refusal, status: 1)
+                try await shell.expect("ctl --cluster team txn", refusal, status: 1, input: "\n\ndel k\n\n")
+                let left = try await cluster.client.range(RangeQuery(.from(Key([0])))).kvs
+                #expect(left.map(\.valueText) == ["value", "value"])
+                try await shell.expect("ctl --cluster team put /team/a 1", "OK")
+                try await shell.expect("ctl --cluster team del /team/ --prefix", "1")
+                try await shell.expect("ctl --cluster team endpoint health", "is healthy")
             }
         }
 

@@ -32,7 +32,9 @@ extension Invocation {
             }
             let options: ConnectionOptions = try file.connection(password: password)
             if mayAsk { try options.openTunnel() }
-            return try options.configuration()
+            var configuration: ClientConfiguration = try options.configuration()
+            configuration.keyGuard = options.keyGuard
+            return configuration
         } catch {
             throw error as? Failure ?? Failure(.badArguments, "\(error)")
         }

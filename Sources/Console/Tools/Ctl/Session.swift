@@ -89,7 +89,7 @@ struct Reason: Sendable {
 
 extension Invocation {
     /// Reads the environment, and makes the client; it connects when it is first used.
-    func connect(acceptsOldState: Bool = false) async throws -> Session {
+    func connect() async throws -> Session {
         let all = try settings()
         let isNamed = all.isSet("context")
         // Variables of etcdctl are for the cluster that they were set for, not for one that is named.
@@ -103,7 +103,9 @@ extension Invocation {
         }
         let isTunnel = endpoints.contains(where: ConnectionOptions.isTunnel)
         if isTunnel {
+            let keyGuard: KeyPrefixGuard? = configuration.keyGuard
             configuration = try tunnelled(endpoints, settings)
+            configuration.keyGuard = keyGuard
             endpoints = configuration.endpoints.map(\.text)
         } else if configuration.endpoints.map(\.text) != endpoints {
             configuration.endpoints = try endpoints.map { text throws(Failure) in
@@ -119,7 +121,6 @@ extension Invocation {
         configuration.keepAliveInterval = max(settings.duration("keepalive-time"), .seconds(10))
         configuration.keepAliveTimeout = settings.duration("keepalive-timeout")
         configuration.maximumBackoff = .milliseconds(500)
-        configuration.acceptsOldState = acceptsOldState
         let token = settings.text("auth-jwt-token")
         if !token.isEmpty {
             // As in etcdctl, a token takes precedence over a user.

@@ -54,6 +54,7 @@ enum ConcurrencyCommands {
         })
 
     private static func observe(_ election: [UInt8], _ session: Session, _ invocation: Invocation) async throws {
+        try session.configuration.keyGuard?.check(.prefix(Key(election + "/".utf8)))
         _ = try await invocation.stopped.orEnd {
             do {
                 for try await leader in session.client.observe(election: election) {

@@ -38,7 +38,7 @@ enum EndpointCommands {
         let start = ContinuousClock.now
         var health = Health(isHealthy: true, took: .zero)
         var request = PBRangeRequest()
-        request.key = .init("health".utf8)
+        request.key = .init((session.configuration.keyGuard?.prefix.bytes ?? []) + "health".utf8)
         do { _ = try await session.call(.range, request, PBRangeResponse.self, on: client) } catch {
             let text = (error as? Failure)?.message ?? "\(error)"
             // Without a permission, the cluster has agreed that there is none.

@@ -20,6 +20,13 @@ enum LeaseCommands {
         var request = PBLeaseRevokeRequest()
         request.id = try id(invocation)
         let session = try await invocation.connect()
+        if let keyGuard = session.configuration.keyGuard {
+            // Its keys end with it.
+            let keys: [[UInt8]] = try await session.client.lease(LeaseID(request.id), withKeys: true).keys
+            do { for key in keys { try keyGuard.check(.single(Key(key))) } } catch {
+                throw Failure(.error, "failed to revoke lease (\(error), and the lease has other keys)")
+            }
+        }
         let answer = try await session.call(.leaseRevoke, request, PBLeaseRevokeResponse.self) { "failed to revoke lease (\($0))" }
         try session.printer.done(answer, answer.header, "lease \(Printer.id(request.id)) revoked")
     }
@@ -32,7 +39,9 @@ enum LeaseCommands {
             request.id = try id(invocation)
             request.keys = invocation.flags.bool("keys")
             let session = try await invocation.connect()
-            let answer = try await session.call(.leaseTimeToLive, request, PBLeaseTimeToLiveResponse.self, status: .badConnection)
+            var answer = try await session.call(
+                .leaseTimeToLive, request, PBLeaseTimeToLiveResponse.self, status: .badConnection)
+            answer.keys.removeAll { !$0.starts(with: session.configuration.keyGuard?.prefix.bytes ?? []) }
             try session.printer.print(answer, showsKeys: request.keys)
         })
 

@@ -31,6 +31,8 @@ enum MirrorCommand {
             }
             let prefix = flags.bytes("prefix")
             let target = flags.bool("no-dest-prefix") ? [] : flags.bytes("dest-prefix").isEmpty ? prefix : flags.bytes("dest-prefix")
+            try session.configuration.keyGuard?.check(.prefix(Key(prefix)))
+            try destination.configuration.keyGuard?.check(.prefix(Key(target)))
             let mirror = Mirror(
                 source: session.client, destination: destination, prefix: prefix, target: target, mostOperations: Int(clamping: max(1, flags.unsigned("max-txn-ops"))))
             let ticker = DispatchSource.makeTimerSource()
