@@ -153,6 +153,8 @@ import Testing
         }
         #expect(deleted() == Set([older, names[3]].flatMap { [$0.note, $0.description] }))
         names.append(Self.full(200, 12, empty))
+        #expect(!deleted().contains(real.description))
+        names.append(Self.full(1_000_000_090, 21, Timeline(cluster: 0xabc, start: Self.at(20))))
         #expect(deleted().contains(real.description))
     }
 

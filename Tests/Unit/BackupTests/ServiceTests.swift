@@ -282,6 +282,19 @@ private struct Model {
         await restored.end()
     }
 
+    @Test func aReplacedClusterThatHasPassedTheOldRevisionGetsItsOwnTimeline() async throws {
+        let ports = try TestPorts.free(2), target = MemoryTarget()
+        for (key, count) in [("/precious", 5), ("/beat", 9)] {
+            let bed = try await Bed(port: (client: ports[0], peer: ports[1]))
+            for _ in 0..<count { try await bed.client.put(key, "v") }
+            let made = try await bed.service(target).once { _ in }
+            try await eventually("the next second") { made.name.at < Clock.now() }
+            await bed.end()
+        }
+        #expect(Catalogue(names: Array(target.files.keys)).lines.count == 2)
+        #expect(try Retention(fulls: 1).excess(on: target, at: Clock.now(), StopSign()).isEmpty)
+    }
+
     @Test func aMomentIsExact() async throws {
         let bed = try await Bed(), target = MemoryTarget()
         let service = bed.service(target)

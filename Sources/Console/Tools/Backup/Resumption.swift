@@ -30,8 +30,7 @@ struct Resumption: Sendable {
             log.warning("the cluster has another change at revision \(change.revision) than its backup: it was restored. A new timeline begins: \(new.timeline)")
             return new
         }
-        // Only the service adds deltas to that full backup.
-        if repairs, last == nil, try await hasOtherHash(than: full, on: target, link) {
+        if last == nil, try await hasOtherHash(than: full, on: target, link) {
             let reason = "the cluster has other data at revision \(full.revision) than its backup"
             log.warning("\(reason): it was restored. A new timeline begins: \(new.timeline)")
             return new

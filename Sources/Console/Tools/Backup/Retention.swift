@@ -72,11 +72,11 @@ package struct Retention: Hashable, Sendable {
         first = min(first, index)
         guard first > 0 else { return [] }
         let oldest = all[first]
-        let spared = spared(in: lines)
+        let spared: [BackupName] = spared(in: lines)
         var names: [String] = []
         for line in lines where line.timeline <= oldest.timeline {
             // This full backup stays, with all that follows it in its timeline.
-            let base = [oldest, spared].compactMap(\.self).first { $0.timeline == line.timeline }
+            let base = ([oldest] + spared).first { $0.timeline == line.timeline }
             for name in line.deltas.reversed() {
                 if let base, case .delta(_, let through) = name.content, through > base.revision { continue }
                 names.append(name.description)
@@ -90,12 +90,12 @@ package struct Retention: Hashable, Sendable {
         return names
     }
 
-    /// The furthest backup of an earlier timeline, while the cluster is behind it. A cluster that lost its volume
-    /// starts again empty under the same ID, and its empty backups must not replace the only real one.
-    private func spared(in lines: [Catalogue.Line]) -> BackupName? {
-        let newest = lines.compactMap(\.fulls.last)
-        guard let current = newest.last else { return nil }
-        return newest.filter { $0.revision > current.revision }.max { $0.revision < $1.revision }
+    /// The last backup of each earlier timeline. A member that has lost its volume starts another cluster under the
+    /// same ID, whose backups must not replace them. Only a raised revision shows that a restore has followed.
+    private func spared(in lines: [Catalogue.Line]) -> [BackupName] {
+        let newest: [BackupName] = lines.compactMap(\.fulls.last)
+        guard let current = newest.last else { return [] }
+        return newest.dropLast().filter { current.revision - $0.revision < RevisionBump.standard / 2 }
     }
 
     /// Of each cluster the newest full backup that is proven. Where the cluster never gave anything to compare with, the newest that could be restored.
