@@ -154,6 +154,35 @@ extension Integration.CtlOwnTests {
         }
     }
 
+    /// The mirror writes into its own cluster, where a renewal of the source's lease would hold the real lock too.
+    @Test(arguments: [[], ["--rev", "4"]]) func aMirroredLockHasItsOwnLease(restart: [String]) async throws {
+        try await withCtl { ctl, cluster in
+            let client = cluster.client
+            let words = ["make-mirror", "--prefix", "a/", "--dest-prefix", "b/", ctl.endpoint]
+            let lease = try await client.grantLease(ttlSeconds: 12).id
+            let renewal = client.renewLease(lease)
+            defer { renewal.cancel() }
+            try await client.put("a/lock", "me", lease: lease)
+            var mirror = try ctl.start(words)
+            try await eventually("the copy\n\(mirror.errors)") { try await client.get("b/lock") != nil }
+            let copy = try #require(try await client.get("b/lock")).lease
+            #expect(try await client.lease(copy).grantedSeconds == 12 && copy != lease)
+            if !restart.isEmpty {
+                mirror.signal(SIGKILL)
+                _ = try await mirror.exit()
+                mirror = try ctl.start(words + restart)
+            }
+            var lowest: Int64 = 12
+            try await eventually("a renewal\n\(mirror.errors)") {
+                let left = try await client.lease(copy).remainingSeconds
+                defer { lowest = min(lowest, left) }
+                return left > lowest && lowest < 10
+            }
+            try await client.revokeLease(copy)
+            #expect(try await mirror.exit() == 1 && mirror.errors.contains("have expired at the destination"))
+        }
+    }
+
     /// The wiped store has the same ID, and is past the old revision when the mirror reconnects.
     @Test(arguments: ["source", "destination"]) func aMirrorStopsAtAnotherHistory(of side: String) async throws {
         try await withCtl { ctl, cluster in

@@ -20,6 +20,7 @@ enum MirrorCommand {
             Flag("dest-password", .string, "Destination password for authentication (if this option is used, --user option shouldn't include password)"),
             Flag("rev", .int64, "Specify the kv revision to start to mirror", isAddition: true),
             Flag("max-txn-ops", .uint, "128", "Maximum number of operations permitted in a transaction during syncing updates.", isAddition: true),
+            Flag("no-leases", "Make leased keys permanent in the destination cluster", isAddition: true),
         ],
         run: { invocation in
             guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "make-mirror takes one destination argument") }
@@ -34,7 +35,9 @@ enum MirrorCommand {
             try session.configuration.keyGuard?.check(.prefix(Key(prefix)))
             try destination.configuration.keyGuard?.check(.prefix(Key(target)))
             let mirror = Mirror(
-                source: session.client, destination: destination, prefix: prefix, target: target, mostOperations: Int(clamping: max(1, flags.unsigned("max-txn-ops"))))
+                source: session.client, destination: destination, prefix: prefix, target: target,
+                mostOperations: Int(clamping: max(1, flags.unsigned("max-txn-ops"))),
+                leases: flags.bool("no-leases") ? nil : MirrorLeases(source: session.client, destination: destination))
             let ticker = DispatchSource.makeTimerSource()
             ticker.schedule(deadline: .now() + 30, repeating: 30)
             ticker.setEventHandler {
@@ -84,9 +87,15 @@ private final class Mirror: Sendable {
     /// Stands in place of `prefix` there.
     let target: [UInt8]
     let mostOperations: Int
+    /// nil: all keys become permanent.
+    private let leases: MirrorLeases?
     private let count = Mutex(0)
 
-    init(source: EtcdClient, destination: EtcdClient, prefix: [UInt8], target: [UInt8], mostOperations: Int) {
+    init(
+        source: EtcdClient, destination: EtcdClient, prefix: [UInt8], target: [UInt8], mostOperations: Int,
+        leases: MirrorLeases?
+    ) {
+        self.leases = leases
         (self.source, self.destination, self.prefix, self.target, self.mostOperations) = (source, destination, prefix, target, mostOperations)
     }
 
@@ -96,7 +105,17 @@ private final class Mirror: Sendable {
     /// Returns never, and throws when it cannot go on.
     /// - Parameter start: the first change to take; 0: what there is, and then what changes.
     func run(from start: Revision) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.follow(from: start) }
+            if let leases { group.addTask { try await leases.requireNoLoss() } }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    private func follow(from start: Revision) async throws {
         let copiesAll = start <= Revision(1)
+        if !copiesAll { try await leases?.resume() }
         var history = try await MirrorSource(source, prefix: prefix, at: copiesAll ? nil : Revision(start.rawValue - 1))
         var writer = MirrorDestination(destination)
         func commit(_ operations: inout [PBRequestOp]) async throws {
@@ -108,7 +127,7 @@ private final class Mirror: Sendable {
         if copiesAll {
             for try await page in source.pages(RangeQuery(.prefix(Key(prefix)), revision: history.revision)) {
                 for kv in page.kvs {
-                    var operations = [put(kv)]
+                    var operations = [try await put(kv)]
                     try await commit(&operations)
                 }
             }
@@ -125,7 +144,7 @@ private final class Mirror: Sendable {
                 revision = event.kv.modRevision
                 var operation = PBRequestOp()
                 if event.kind == .put {
-                    operation = put(event.kv)
+                    operation = try await put(event.kv)
                 } else {
                     operation.requestDeleteRange.key = .init(moved(event.kv.key))
                 }
@@ -135,10 +154,11 @@ private final class Mirror: Sendable {
         }
     }
 
-    private func put(_ kv: KeyValue) -> PBRequestOp {
+    private func put(_ kv: KeyValue) async throws -> PBRequestOp {
         var operation = PBRequestOp()
         operation.requestPut.key = .init(moved(kv.key))
         operation.requestPut.value = .init(kv.value)
+        operation.requestPut.lease = try await leases?.copy(of: kv.lease).rawValue ?? 0
         return operation
     }
 
