@@ -41,7 +41,8 @@ package enum PlaygroundLauncher {
         let base = places[0].port - 10 * (places[0].number - 1)
         let isSpaced = places.count > 1 && places.allSatisfy { $0.port == base + 10 * ($0.number - 1) }
         site.basePort = isSpaced ? base : places.count == 1 ? options.basePort : nil
-        site.marks = ExpectedPorts.mark(nodes.map(\.clientPort), areTemporary: isTemporary)
+        site.marks = [ExpectedPorts.mark(nodes.map(\.clientPort), areTemporary: isTemporary)]
+        if options.admitsOnlyOwner { site.marks.append(PrivatePorts.mark(nodes.map(\.clientPort))) }
         site.network = options.network
         site.electionTimeout = .milliseconds(options.electionMilliseconds)
         (site.keeper, site.skipsHashCheck) = (keeper, options.skipsHashCheck)
@@ -75,7 +76,7 @@ package enum PlaygroundLauncher {
         let risk = "A client that does not use ETCDCTL_ENDPOINTS may reach that program"
         let isOurs = nodes.contains { $0.clientPort == port }
         if !isOurs, !PortClaims().claimFree([port]) {
-            return "port \(port) belongs to another program, so the playground is at \(first.clientEndpoint). \(risk)"
+            return "port \(port) belongs to another program, and the playground is at \(first.clientEndpoint). \(risk)"
         }
         // Many resolvers try ::1 first.
         if LoopbackPort.isTakenOnIPv6(port) {
@@ -83,7 +84,7 @@ package enum PlaygroundLauncher {
         }
         let hasPeerPort = nodes.contains { [$0.clientPort, $0.peerPort].contains(port + 1) }
         guard !isOurs, !hasPeerPort, !PortClaims().claimFree([port + 1]) else { return nil }
-        return "the peer port \(port + 1) belongs to another program, so the playground is at \(first.clientEndpoint)"
+        return "the peer port \(port + 1) belongs to another program, and the playground is at \(first.clientEndpoint)"
     }
 
     /// - Parameter number: `errno`.

@@ -96,6 +96,16 @@ extension Integration.SafeStartTests {
         #expect(status == 0 && process.output == "403 403 403 403 200 403 200 200 200 ", "\(process.errors)")
     }
 
+    @Test func aPeerPortRefusesWebPages() async throws {
+        try await withServers { cluster in
+            for (headers, status) in [([], "200"), (["origin: https://example.org"], "403")] {
+                let request = "GET /members HTTP/1.1\r\n" + (headers + ["Host: a", "", ""]).joined(separator: "\r\n")
+                let answer = try await HTTPExchange.run(request, port: cluster.nodes[0].peerPort)
+                #expect(answer.status.hasPrefix(status))
+            }
+        }
+    }
+
     @Test func privateDataStayPrivateInTheirDirectory() async throws {
         let scratch = try Scratch()
         try "/a: secret".write(toFile: scratch.file("keys.yaml"), atomically: true, encoding: .utf8)
@@ -106,6 +116,11 @@ extension Integration.SafeStartTests {
             let (status, process) = try await scratch.runQuarterdeck(start + flags + stranger)
             #expect(status == 0 && process.output == "" && process.errors.contains("only your own processes"))
         }
+        let copy = "quarterdeck playground --nodes 1 --base-port \(try TestPorts.base(1)) --from $ETCDCTL_ENDPOINTS "
+        let nested = try ChildProcess(
+            [quarterdeck] + start + ["--", "sh", "-c", copy + "-- sh -c '\(stranger[3])'"],
+            environment: scratch.scriptEnvironment(), directory: scratch.path, in: scratch)
+        #expect(try await nested.exit(seconds: 120) == 0 && nested.output == "", "\(nested.errors)")
         let (status, open) = try await scratch.runQuarterdeck(start + ["--listen", "0.0.0.0"] + stranger)
         #expect(status == 64 && open.errors.contains("Add --auth or --tls"), "\(open.errors)")
         #expect(try await scratch.runQuarterdeck(start + ["--auth"] + stranger).1.output.contains("etcdserver"))

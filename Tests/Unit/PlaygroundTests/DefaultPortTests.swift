@@ -23,7 +23,7 @@ import Testing
             bind(other, $0.bindMemory(to: sockaddr.self).baseAddress, socklen_t($0.count))
         }
         try #require(status == 0 && listen(other, 1) == 0)
-        let expected: String = "port \(port) belongs to another program, so the playground is at 127.0.0.1:\(port + 10)"
+        let expected = "port \(port) belongs to another program, and the playground is at 127.0.0.1:\(port + 10)"
         #expect(warning(at: port + 10)?.hasPrefix(expected) == true)
         #expect(warning(at: port) == nil)
         let moved: HostedNode = PlaygroundLayout.Node(number: 1, port: port + 10).hosted

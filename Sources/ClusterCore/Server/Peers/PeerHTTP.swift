@@ -31,6 +31,10 @@ struct PeerHTTPAnswer {
         guard let end = request.firstIndex(of: UInt8(ascii: "\r")), request.suffix(4) == Array("\r\n\r\n".utf8)[...] else { return nil }
         let line = String(decoding: request[..<end], as: UTF8.self).split(separator: " ")
         guard line.count == 3 else { return PeerHTTPAnswer.response("400 Bad Request", "", identity) }
+        // No web page has a reason to call a peer port.
+        guard !String(decoding: request, as: UTF8.self).lowercased().contains("\r\norigin:") else {
+            return PeerHTTPAnswer.response("403 Forbidden", "", identity)
+        }
         switch line[1] {
         case "/members": return PeerHTTPAnswer.response("200 OK", String(decoding: Member.encodeList(members()), as: UTF8.self) + "\n", identity)
         case "/version":

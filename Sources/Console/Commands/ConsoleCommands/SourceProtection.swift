@@ -1,3 +1,4 @@
+import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckPlayground
@@ -6,7 +7,7 @@ import Server
 
 /// What keeps other users from the source of `--from`. A playground must keep them from its copy.
 enum SourceProtection {
-    /// A cluster needs a login, a certificate or a tunnel.
+    /// A cluster needs a login, a certificate or a tunnel, or is a playground that admits only its owner.
     case credentials
     /// A snapshot has authentication on, so the playground's nodes demand its logins too.
     case ownUsers
@@ -15,7 +16,12 @@ enum SourceProtection {
 
     /// nil: any user of this machine can reach the cluster.
     init?(_ options: ConnectionOptions) {
-        let isPlain: Bool = options.endpoints.allSatisfy { !ConnectionOptions.isTunnel($0) && !$0.hasPrefix("unix") }
+        let isPlain: Bool = options.endpoints.allSatisfy { text in
+            guard !ConnectionOptions.isTunnel(text), case .tcp(_, let port)? = try? Endpoint(text).address else {
+                return false
+            }
+            return !PrivatePorts.contains(port)
+        }
         guard options.user != nil || options.certificate != nil || !isPlain else { return nil }
         self = .credentials
     }
@@ -39,7 +45,9 @@ enum SourceProtection {
     func apply(to options: inout PlaygroundOptions, source: String) throws -> [String] {
         if options.network.listen == .all, !options.checksClients {
             // A mode does not prove that the keys are secret, and the user has asked for clients of other machines.
-            if self == .fileMode { return [] }
+            if self == .fileMode {
+                return ["other users may not read \(source), but with --listen 0.0.0.0 anyone can read its keys here"]
+            }
             guard self == .ownUsers else {
                 throw CommandFailure(
                     description: "\(source) is protected, and with --listen 0.0.0.0 anyone could read its keys. "

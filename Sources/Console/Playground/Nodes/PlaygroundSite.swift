@@ -30,8 +30,8 @@ struct PlaygroundSite: Sendable {
     var linkAddresses: InnerAddresses?
     /// nil: the nodes have the customary ports.
     var basePort: Int?
-    /// Tells other playgrounds whether the data behind the client ports are temporary.
-    var marks: PortClaims?
+    /// They show other playgrounds whether the data behind the client ports are temporary, or private.
+    var marks: [PortClaims] = []
 
     var nodes: [HostedNode] { roster.nodes }
     var discardsData: Bool { isTemporary && keeper?.isWanted != true }
@@ -192,7 +192,7 @@ struct PlaygroundSite: Sendable {
     func vacate() {
         reservations.release()
         claims.release()
-        marks?.release()
+        for mark in marks { mark.release() }
         keeper?.release()
         if discardsData { try? FileManager.default.removeItem(atPath: dataDirectory) }
     }
