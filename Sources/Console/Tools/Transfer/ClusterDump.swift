@@ -37,10 +37,12 @@ package struct ClusterDump: Sendable {
     package func folder(_ client: EtcdClient) async throws -> [UInt8] {
         let folder = KeySelection.folder(ranges)
         guard folder.isEmpty, ranges.count == 1, ranges[0].start.isEmpty, ranges[0].end == nil else { return folder }
-        let slash = Array("/".utf8)
-        let all = try await client.range(RangeQuery(ranges[0].range, revision: revision, countOnly: true))
-        let below = try await client.range(RangeQuery(.prefix(Key(slash)), revision: revision == .zero ? all.header.revision : revision, countOnly: true))
-        return all.count == below.count ? slash : []
+        // The two requests do not share a revision, which a compaction could take away.
+        for outside in [KeyRange.bounded(start: Key([0]), end: Key("/")), .from(Key("0"))] {
+            let found = try await client.range(RangeQuery(outside, revision: revision, countOnly: true))
+            if found.count > 0 { return [] }
+        }
+        return Array("/".utf8)
     }
 
     /// - Throws: `CommandFailure`, `EtcdError`, `CancellationError`. The sink is abandoned then.
