@@ -121,6 +121,7 @@ struct Wanderer: Sendable {
             default: TortureKeys.range
             }
             var query = WatchQuery(range, wantsPrevious: Bool.random(using: &generator))
+            query.waitsForFuture = true
             switch Int.random(in: 0..<20, using: &generator) {
             case 0, 1: query.startRevision = .zero
             case 2, 3, 4: query.startRevision = Revision(max(oldest, seen - .random(in: 0...60, using: &generator), 1))

@@ -344,7 +344,8 @@ extension Integration.ApplyTests {
         chmod(newer, 0o755)
         try "".write(toFile: place.scratch.file("backup.db"), atomically: true, encoding: .utf8)
         let older = try EtcdRelease.v3_5.server()
-        try place.write("snapshot: backup.db\nmembers:\n  n1: {program: \(older)}\n  n2: {program: ./etcd}")
+        try place.write(
+            "snapshot: backup.db\nbump-revision: 0\nmembers:\n  n1: {program: \(older)}\n  n2: {program: ./etcd}")
         let folder = URL(fileURLWithPath: older).deletingLastPathComponent().path
         let process = try place.start(["--yes"], environment: ["PATH": folder + ":/usr/bin:/bin"])
         #expect(try await process.exit() == 1)

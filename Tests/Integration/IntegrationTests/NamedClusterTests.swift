@@ -64,14 +64,14 @@ extension Integration {
                     "lock k", "elect k p", "elect -l k", "lease revoke 7b", "make-mirror staging",
                 ]
                 for line in lines { try await shell.expect("ctl --cluster team \(line)", refusal, status: 1) }
-                try await shell.expect("ctl --cluster team watch k", refusal, status: 1)
+                try await shell.expect("ctl --cluster team watch k", refusal, status: 5)
                 try await shell.expect("ctl --cluster staging make-mirror team", refusal, status: 1)
                 try await shell.expect("ctl --cluster team txn", refusal, status: 1, input: "\n\ndel k\n\n")
                 let left = try await cluster.client.range(RangeQuery(.from(Key([0])))).kvs
                 #expect(left.map(\.valueText) == ["value", "value"])
                 try await shell.expect("ctl --cluster team put /team/a 1", "OK")
                 try await shell.expect("ctl --cluster team del /team/ --prefix", "1")
-                try await shell.expect("ctl --cluster team endpoint health", "is healthy")
+                try await shell.expect("ctl endpoint health --context team", "is healthy")
             }
         }
 

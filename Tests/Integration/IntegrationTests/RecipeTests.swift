@@ -129,9 +129,11 @@ extension Integration.RecipeTests {
 
     @Test func theSurvivorContinuesAlone() async throws {
         let etcd = try await SecureEtcd()
-        try await etcd.run(etcd.loseQuorum(user: nil)[0])
+        let rescue: String = try await etcd.loseQuorum(user: nil)[0]
+        try await etcd.stop(0)
+        try await etcd.run(rescue.replacing("DATA_DIR", with: "n1") + " || test $? = 1")
         for flags in [["--force-new-cluster"], []] {
-            try await etcd.stop(0)
+            if flags.isEmpty { try await etcd.stop(0) }
             try etcd.start(0, adding: flags)
             try await etcd.waitUntilItServes(0)
         }

@@ -241,7 +241,7 @@ extension Integration.TransferTests {
         }
     }
 
-    /// Without being asked, a load makes keys that stay; else the leases are there again, with their IDs.
+    /// The leases come back with their IDs, unless a flag makes the keys permanent.
     @Test func leasesComeAlongWhereWanted() async throws {
         try await TransferEngine.etcd.with { place in
             let lease = try await place.client.grantLease(ttlSeconds: 500)
@@ -250,10 +250,10 @@ extension Integration.TransferTests {
             let path = place.scratch.file("l.jsonl")
             try await place("dump", "/l/", "-o", path)
             try await place.client.revokeLease(lease.id)
-            let run = try await place.run("load", path, "--yes")
-            #expect(run.status == 0 && run.errors.contains("--leases"), "\(run.errors)")
+            let run = try await place.run("load", path, "--yes", "--no-leases")
+            #expect(run.status == 0 && run.errors.contains("will be permanent"), "\(run.errors)")
             #expect(try await place.client.get("/l/1")?.lease == LeaseID.none)
-            try await place("load", path, "--yes", "--leases")
+            try await place("load", path, "--yes")
             #expect(try await place.client.get("/l/1")?.lease == lease.id)
             #expect(try await place.client.lease(lease.id).grantedSeconds == 500)
             #expect(try await place.client.get("/l/2")?.lease == LeaseID.none)

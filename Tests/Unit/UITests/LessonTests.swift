@@ -205,6 +205,6 @@ import Testing
         #expect(session.userCommands == [.lesson(.open(nil))])
         session.model.world.cluster.keptDirectory = "~/demo"
         session.press(.control("c"))
-        #expect(Quit().text(session.model).lines[0][0].text.hasSuffix("Their directory stays: ~/demo."))
+        #expect(Quit().text(session.model).lines[0][0].text.hasSuffix("The directory stays: ~/demo."))
     }
 }

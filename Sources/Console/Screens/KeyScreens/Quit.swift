@@ -64,7 +64,7 @@ package struct Quit: Question {
 
     package static func playgroundEnd(_ cluster: ClusterState, with start: String) -> String {
         start + " "
-            + (cluster.keptDirectory.map { "Their directory stays: \($0)." }
+            + (cluster.keptDirectory.map { "The directory stays: \($0)." }
                 ?? "The data are deleted; a playground with --data-dir keeps them.")
     }
 
