@@ -34,8 +34,7 @@ extension RaftCore {
     /// Call once in each flush.
     /// - Returns: the time until which notices are held back, or nil.
     mutating func holdCommitNotices(_ now: Instant) -> Instant? {
-        guard options.savesMessages else { return nil }
-        return lead.streak.update(isIdle: commit == log.last.index, at: now, pause: pauseOfWrites, length: options.heartbeatInterval)
+        lead.streak.update(isIdle: commit == log.last.index, at: now, pause: pauseOfWrites, length: options.heartbeatInterval)
     }
 
     /// The peer has passed on a client's write or read, which it cannot answer without the commit index.

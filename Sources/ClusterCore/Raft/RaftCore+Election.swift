@@ -13,7 +13,6 @@ extension RaftCore {
     /// A leader was heard within the election timeout, so an election would only disturb. With pre-vote this keeps members
     /// that are cut off on one side from deposing a working leader.
     func leaderIsFresh(at now: Instant) -> Bool {
-        guard options.checksQuorum else { return false }
         if role == .leader { return true }
         return leader != .none && leader != goneLeader && now < lastLeaderContact + options.electionTimeout
     }
@@ -224,7 +223,7 @@ extension RaftCore {
         }
         if newTerm > term { hardState = HardState(term: newTerm, vote: .none) }
         // The short timeout of a founder ends with its first term.
-        if oldRole != .follower || electionSpan < options.electionTimeout && !options.keepsFirstTimeout {
+        if oldRole != .follower || electionSpan < options.electionTimeout {
             redrawElectionSpan()
             electionDeadline = now + (quick == nil ? electionSpan : quickDelay(from: 1, to: 3))
         }
@@ -245,8 +244,6 @@ extension RaftCore {
             changeLeader(to: sender, &effects)
         }
         lastLeaderContact = now
-        // Only `keepsFirstTimeout` leaves a short timeout until here.
-        if !options.failsOverQuickly, electionSpan < options.electionTimeout { redrawElectionSpan() }
         electionDeadline = now + electionSpan
         wasRearmedAfterPause = false
         quick = nil

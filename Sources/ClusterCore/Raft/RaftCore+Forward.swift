@@ -110,7 +110,7 @@ extension RaftCore {
         if follow.commands.term != term { refuseForwards(.leaderChanged, &effects) }
         let heartbeats = RaftCore.forwardPatience << min(follow.commands.retries, RaftCore.maxForwardDoublings)
         if let oldest = follow.commands.sent.first, now - oldest.at >= options.heartbeatInterval * heartbeats {
-            if options.backsOff { follow.commands.retries += 1 }
+            follow.commands.retries += 1
             for i in follow.commands.sent.indices {
                 follow.commands.sent[i].at = now
                 let message = follow.commands.sent[i]

@@ -8,7 +8,7 @@ extension RaftCore {
         guard zip(order, order.dropFirst()).allSatisfy(<=), max(commit, durable) <= log.last.index else {
             return "oldest, start, applied, handed out, committed and last entry are \(order.map(\.rawValue))"
         }
-        if let stored, stored.last != log.start { return "the files' entries do not end where those in memory begin" }
+        if stored.last != log.start { return "the files' entries do not end where those in memory begin" }
         var accounts = [
             (name: "applied", counted: appliedBytes, from: log.firstIndex, through: applied),
             ("unapplied", unappliedBytes, applied.next, handedOut),
@@ -23,7 +23,7 @@ extension RaftCore {
         if unappliedBytes > options.maxUnappliedBytes, applied.next < handedOut {
             return "\(unappliedBytes) bytes are handed out, and the limit is \(options.maxUnappliedBytes)"
         }
-        if term > .zero, electionSpan < options.electionTimeout, !options.keepsFirstTimeout {
+        if term > .zero, electionSpan < options.electionTimeout {
             return "the election timeout is \(electionSpan.milliseconds) ms in term \(term.rawValue)"
         }
         return nil

@@ -10,7 +10,7 @@ extension RaftCore {
 
     /// - Returns: false if nothing was sent, and all voters must be asked.
     mutating func askNearestMajority(_ round: ReadRound, _ now: Instant, _ effects: inout [RaftEffect]) -> Bool {
-        guard options.savesMessages, lead.rounds.count == 1, !configuration.isJoint, configuration.isVoter(id) else { return false }
+        guard lead.rounds.count == 1, !configuration.isJoint, configuration.isVoter(id) else { return false }
         var near: [(place: Int, roundTrip: TimeSpan)] = []
         for (place, peer) in lead.peers.enumerated() where configuration.isVoter(peer.id) && peer.ackedRound >= peer.askedRound {
             if let roundTrip = peer.roundTrip, roundTrip <= nearRoundTrip { near.append((place, roundTrip)) }

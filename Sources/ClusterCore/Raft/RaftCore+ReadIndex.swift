@@ -117,7 +117,7 @@ extension RaftCore {
     /// peer: it followed this member after the read began, in this term or an earlier one. So no round is needed if the
     /// two are a quorum, as with three voters. No clock is involved.
     package func readIndex(confirmedBy peer: MemberID) -> LogIndex? {
-        guard options.savesMessages, hasCommittedInTerm else { return nil }
+        guard hasCommittedInTerm else { return nil }
         #if PlantedFaults
         if planted(.trustsAnyAskingFollower) { return commit }
         #endif
@@ -128,9 +128,9 @@ extension RaftCore {
     /// is then unlikely, but possible. Never use it for a linearizable read or a renewal.
     package func wasRecentlyConfirmed(at now: Instant) -> Bool {
         #if PlantedFaults
-        if planted(.trustsOldConfirmations) { return options.savesMessages && hasCommittedInTerm }
+        if planted(.trustsOldConfirmations) { return hasCommittedInTerm }
         #endif
-        guard options.savesMessages, hasCommittedInTerm, lead.transfer == nil,
+        guard hasCommittedInTerm, lead.transfer == nil,
             let oldest = lead.timedRounds.first(where: { now - $0.sentAt < options.electionTimeout / 2 })
         else { return false }
         let result = Quorum.result(in: configuration) { member in

@@ -73,7 +73,7 @@ extension RaftCore {
             } else {
                 appendCommands(payloads)
             }
-        } else if options.forwardsProposals && role == .follower && leader != .none {
+        } else if role == .follower && leader != .none {
             forward(payloads, &effects)
         } else {
             effects.append(.proposalRefused(payloads: payloads, .noLeader))
@@ -93,7 +93,7 @@ extension RaftCore {
     // MARK: Leader: timers
 
     mutating func onLeaderTimer(_ now: Instant, _ effects: inout [RaftEffect]) {
-        if options.checksQuorum && now >= lead.quorumDeadline {
+        if now >= lead.quorumDeadline {
             let contact = Quorum.reached(in: configuration) { member in
                 member == id ? now : lead.indexOfPeer(member).map { lead.peers[$0].lastHeard } ?? .zero
             }
@@ -355,7 +355,7 @@ extension RaftCore {
         // The leader tests the log with empty appends too. If one of those looks like a commit notice, the next one gets its answer.
         let isCommitNotice = entries.isEmpty && min(leaderCommit, match) > commit && follow.accepted == (match, term)
         advanceCommit(to: min(leaderCommit, match), &effects)
-        if isCommitNotice, options.savesMessages { return }
+        if isCommitNotice { return }
         follow.accepted = (match, term)
         if planted(.acknowledgesBeforeSync) { send(.appendAccepted(match: match), to: leader, &effects) } else { hold(.accept(match: match, term: term, to: leader)) }
     }

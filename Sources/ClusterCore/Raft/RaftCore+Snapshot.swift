@@ -53,10 +53,8 @@ extension RaftCore {
 
     /// Probes again after the pause, and only when the peer has answered a heartbeat.
     private mutating func waitAfterSnapshot(peerAt i: Int) {
-        if options.backsOff {
-            lead.peers[i].snapshotBackoff.noteFailure(at: lastDriven, firstPause: options.electionTimeout)
-            lead.peers[i].wantsRecheck = false
-        }
+        lead.peers[i].snapshotBackoff.noteFailure(at: lastDriven, firstPause: options.electionTimeout)
+        lead.peers[i].wantsRecheck = false
         let next = probeAfterSnapshot(peerAt: i)
         lead.peers[i].becomeProbe(next: next)
         lead.peers[i].isPaused = true
@@ -76,7 +74,7 @@ extension RaftCore {
                 precondition(role != .leader, "a leader installed a snapshot at \(position.index.rawValue) over its log to \(log.last.index.rawValue)")
                 let before = configuration
                 log.reset(to: position)
-                if stored != nil { stored = StoredLog(start: position) }
+                stored = StoredLog(start: position)
                 sliceCache = nil
                 // Writes under way no longer vouch for anything: what they wrote is in the snapshot or was never committed.
                 for i in tickets.indices where tickets[i].through.index > position.index { tickets[i].through = position }

@@ -9,7 +9,7 @@ struct PeerRead: Sendable {
 }
 
 // A leader serves a peer that is behind the entries in memory from the log's files. The core asks, and the shell reads
-// on another thread. All of this is off unless the shell has set `RaftRestart.stored`.
+// on another thread.
 extension RaftCore {
     /// Retention works in steps of this part of `maxStoredBytes`.
     private static let piecesInLimit = 1024
@@ -41,28 +41,27 @@ extension RaftCore {
     /// The shell has dropped the entries up to `index` from the files. The store has them durably.
     package mutating func forgetStored(through index: LogIndex) {
         onCompact(upTo: index)
-        stored?.drop(through: index, toFit: 0)
+        stored.drop(through: index, toFit: 0)
         // A peer that needed them holds nothing back any more.
         trimStored()
     }
 
     /// The entry before the first one that this member can send.
-    package var oldestPosition: LogPosition { stored?.start ?? log.start }
+    package var oldestPosition: LogPosition { stored.start }
 
     // MARK: Memory and files together
 
-    func knownTerm(at index: LogIndex) -> Term? { log.term(at: index) ?? stored?.term(at: index) }
+    func knownTerm(at index: LogIndex) -> Term? { log.term(at: index) ?? stored.term(at: index) }
 
     func lastKnownIndex(withTermAtMost term: Term, upTo index: LogIndex) -> LogIndex {
         let inMemory = log.lastIndex(withTermAtMost: term, upTo: index)
-        guard inMemory < log.start.index, let stored else { return inMemory }
+        guard inMemory < log.start.index else { return inMemory }
         return stored.lastIndex(withTermAtMost: term, upTo: index)
     }
 
     /// Where to probe a peer whose snapshot has ended without a reply. The files keep the entries after the probe.
     func probeAfterSnapshot(peerAt i: Int) -> LogIndex {
-        guard let stored else { return log.firstIndex }
-        return max(lead.peers[i].covered, stored.start.index).next
+        max(lead.peers[i].covered, stored.start.index).next
     }
 
     // MARK: Sending
@@ -116,7 +115,7 @@ extension RaftCore {
     /// Drops applied entries from memory. The files still have them.
     mutating func dropFromMemory(through index: LogIndex) {
         guard index > log.start.index else { return }
-        if stored != nil { noteStored(through: index) }
+        noteStored(through: index)
         let before = log.bytes
         log.dropPrefix(through: index)
         appliedBytes -= before - log.bytes
@@ -132,13 +131,13 @@ extension RaftCore {
                 index = index.next
                 bytes += log.cost(at: index) + StoredLog.recordOverheadBytes
             } while index < end && bytes < pieceBytes && log.term(at: index.next) == term
-            stored?.extend(to: LogPosition(index: index, term: term), bytes: bytes, pieceBytes: pieceBytes)
+            stored.extend(to: LogPosition(index: index, term: term), bytes: bytes, pieceBytes: pieceBytes)
         }
     }
 
     /// Keeps the applied entries in memory within `maxCachedBytes`.
     mutating func trimMemory() {
-        guard appliedBytes > options.maxCachedBytes, stored != nil else { return }
+        guard appliedBytes > options.maxCachedBytes else { return }
         var index = log.start.index
         var bytes = appliedBytes
         while bytes > options.maxCachedBytes, index < min(applied, durable) {
@@ -152,13 +151,13 @@ extension RaftCore {
     /// Gives up the stored entries that exceed the limit, and those that are older than the standing tail and that no
     /// peer needs. Entries that are not durable in the store always stay.
     mutating func trimStored() {
-        guard let before = stored?.start else { return }
+        let before = stored.start
         let inMemory = log.bytes + log.count * StoredLog.recordOverheadBytes
         let durableInStore = compacted
-        stored?.drop(through: durableInStore, toFit: options.maxStoredBytes - inMemory)
+        stored.drop(through: durableInStore, toFit: options.maxStoredBytes - inMemory)
         let unneeded = min(durableInStore, oldestNeed ?? durableInStore)
         let standing = configuration.isAlone ? 0 : options.keptStoredBytes - inMemory
-        stored?.drop(through: unneeded, keeping: standing)
+        stored.drop(through: unneeded, keeping: standing)
         if oldestPosition != before { isReleaseDue = true }
     }
 

@@ -9,7 +9,7 @@ extension RaftCore {
 
     /// When the oldest write becomes suspicious.
     var diskDeadline: Instant {
-        guard options.leavesStuckDisk, !diskIsStuck, let oldest = tickets.first else { return .distantFuture }
+        guard !diskIsStuck, let oldest = tickets.first else { return .distantFuture }
         return oldest.since + diskPatience
     }
 
@@ -29,8 +29,7 @@ extension RaftCore {
         // Under load, members with equally slow disks finish shortly after each other. A handover would not help.
         let margin = min((overtakenAt - tickets[0].since) * 3, options.electionTimeout)
         let earliest = max(overtakenAt + margin, tickets[0].since + diskPatience + timeForLargeWrites)
-        let isClearlyBetter = now >= earliest && keepsWriting(heir, now)
-        guard diskIsStuck, isClearlyBetter || !options.comparesDiskWithHeirs else { return }
+        guard diskIsStuck, now >= earliest, keepsWriting(heir, now) else { return }
         onTransferLeadership(to: heir, now, &effects)
     }
 

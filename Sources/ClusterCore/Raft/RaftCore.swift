@@ -54,7 +54,7 @@ public struct RaftCore: ~Copyable, Sendable {
 
     // MARK: Entries that only the files have
     /// Ends at `log.start`. nil: the shell does not read the files.
-    var stored: StoredLog?
+    var stored: StoredLog
     /// Reads that the shell has not taken yet.
     var logReads: [LogRead] = []
     var lastLogRead: UInt64 = 0
@@ -117,7 +117,7 @@ public struct RaftCore: ~Copyable, Sendable {
         log = view
         writtenBytes = view.appendedBytes
         appliedBytes = view.cost(from: view.firstIndex, through: restart.applied)
-        stored = restart.stored.map { $0.last == view.start ? $0 : StoredLog(start: view.start) }
+        stored = restart.stored.last == view.start ? restart.stored : StoredLog(start: view.start)
         queued = view.last.index
         durable = view.last.index
         commit = restart.applied
@@ -175,7 +175,7 @@ public struct RaftCore: ~Copyable, Sendable {
         var deadline = Instant.distantFuture
         if role == .leader {
             deadline = min(lead.heartbeatDeadline, lead.askOthersAt, lead.noticesDue)
-            if options.checksQuorum { deadline = min(deadline, lead.quorumDeadline) }
+            deadline = min(deadline, lead.quorumDeadline)
             if let transfer = lead.transfer { deadline = min(deadline, transfer.deadline) }
         } else {
             if mayCampaign { deadline = electionDeadline }

@@ -366,7 +366,7 @@ public struct RaftOptions: Sendable {
     /// where writes come faster than the store can be streamed.
     public var keptBytesForPeers = 128 << 20
     /// The disk space for entries that a slow or absent follower needs, or will need after its snapshot. A follower
-    /// that is further behind gets a snapshot. This and the next two apply to a `Node`, which reads its log's files.
+    /// that is further behind gets a snapshot.
     public var maxStoredBytes = 1 << 30
     /// The newest entries that every member with peers keeps in its files, so that it can serve them if it is elected.
     public var keptStoredBytes = 64 << 20
@@ -374,24 +374,11 @@ public struct RaftOptions: Sendable {
     public var maxCachedBytes = 8 << 20
     /// Read rounds on the way at once.
     public var maxReadRounds = 8
-    public var forwardsProposals = true
-    public var checksQuorum = true
     public var preVotes = true
     /// A leader whose process is gone is replaced at once instead of after the election timeout.
     public var failsOverQuickly = true
-    /// A leader whose own disk is stuck hands over.
-    public var leavesStuckDisk = true
-    /// A lone read asks only the nearest majority, a follower does not acknowledge a message that only moves the commit index, and during a streak of
-    /// writes the commit index travels with the next write. A follower's request counts as its answer to a read round.
-    public var savesMessages = true
-    /// A leader with a stuck disk does not hand over to a follower whose disk was nearly as slow.
-    package var comparesDiskWithHeirs = true
     /// A member that has seen no term campaigns within one election timeout, so that a new cluster has a leader soon.
     package var shortensFirstTimeout = true
-    /// The member keeps that short timeout under its first leader. Only for the simulated runs that lessons name.
-    package var keepsFirstTimeout = false
-    /// Retries of snapshots and forwarded commands slow down. Off only for the simulated runs that lessons name.
-    package var backsOff = true
     public init() {}
 }
 
@@ -412,8 +399,8 @@ public struct RaftRestart: Sendable {
     public var appliedTerm: Term?
     /// Joins the cluster's first entry if this member writes it: what the state machine wants to say about the founders.
     public var foundingContext: [UInt8] = []
-    /// The entries up to `start` that the log's files still have. nil: the shell does not read the files.
-    package var stored: StoredLog?
+    /// The entries up to `start` that the log's files still have.
+    package var stored: StoredLog
     /// The one that is in effect from the start: a configuration counts from when it is in the log.
     public var latestConfiguration: Configuration {
         entries.reduce(configuration) { $1.kind == .configuration && $1.index > applied ? $0.applying(entryPayload: $1.payload) : $0 }
@@ -424,6 +411,7 @@ public struct RaftRestart: Sendable {
         self.hardState = hardState
         self.configuration = configuration
         self.start = start
+        self.stored = StoredLog(start: start)
         self.entries = entries
         self.applied = applied
     }

@@ -58,13 +58,11 @@ final class Keyspace {
 
     // MARK: Compaction
 
-    /// - Parameter withGrace: watchers that are behind get some time to read the history from before.
-    func compact(
-        to revision: Revision, withGrace: Bool, at now: Instant, into effects: inout ReplicaEffects
-    ) throws(ServiceError) {
+    /// Watchers that are behind get some time to read the history from before.
+    func compact(to revision: Revision, at now: Instant, into effects: inout ReplicaEffects) throws(ServiceError) {
         let before = store.snapshot()
         try store.compact(to: revision)
-        if !withGrace || kept.count == Keyspace.maxKeptHistories {
+        if kept.count == Keyspace.maxKeptHistories {
             hub.compacted(revision, into: &effects.watch)
         } else if hub.compactedWithGrace(revision, at: now, into: &effects.watch) {
             return kept.append(GraceHistory.Kept(before, through: revision))
@@ -227,7 +225,7 @@ final class Keyspace {
         }
     }
 
-    /// Encodes an answer here, for an owner that has no threads to read on.
+    /// Encodes an answer that needs no read of the backend.
     func encode(_ answer: WriteAnswer, header: ResponseHeader) -> Answer {
         var buffer = AnswerBuffer(ByteWriter(capacity: 64))
         do throws(ServiceError) {

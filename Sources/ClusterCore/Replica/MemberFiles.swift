@@ -56,8 +56,6 @@ public struct MemberFiles {
     public let disk: any Disk
     public let stores: any StoreFiles
     public var logOptions = LogOptions()
-    /// The caller will carry out `Replica.takeLogReads`. `open` then leaves the applied entries in the log's files.
-    package var servesFollowersFromLog = false
     /// Does both, in any order or at the same time: reading the log and reading the store take equally long, and neither needs the other. The first may
     /// run on another thread.
     public var doBoth: (_ one: @escaping () -> Void, _ other: () -> Void) -> Void = { one, other in
@@ -194,7 +192,8 @@ public struct MemberFiles {
         _ survey: StoreSurvey, _ identity: LogIdentity, hasLog: Bool, standsAlone: Bool
     ) throws -> Proven {
         let store = survey.current!
-        let skipped = servesFollowersFromLog ? store.position.position.index : .zero
+        // The applied entries stay in the files, from which followers are served.
+        let skipped = store.position.position.index
         var loaded: Result<ReplicaState, any Error>?
         var read: Result<VerifiedLog, any Error>?
         doBoth(
@@ -267,7 +266,7 @@ public struct MemberFiles {
         var restart = RaftRestart(
             hardState: recovered.hardState, configuration: state.configuration, start: recovered.start,
             entries: recovered.entries, applied: applied.index, appliedTerm: applied.term)
-        if servesFollowersFromLog { restart.stored = log.storedLog(through: restart.start.index) }
+        restart.stored = log.storedLog(through: restart.start.index)
         if proven.standsAlone { try standAlone(proven.identity.member, &log, &restart) }
         // An older store is the only sign that the log has yet to follow a snapshot, so it goes last.
         for number in proven.survey.superseded + proven.survey.unreadable { stores.remove(number) }

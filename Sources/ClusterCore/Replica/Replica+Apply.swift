@@ -190,7 +190,7 @@ extension Replica {
         if hasAlarm(Alarm.corrupt) { throw .refused(.corrupt) }
         guard let keyspace else { preconditionFailure("a job has the keys") }
         try refusing { () throws(ServiceError) in
-            try keyspace.compact(to: request.revision, withGrace: options.usesJobs, at: now, into: &effects)
+            try keyspace.compact(to: request.revision, at: now, into: &effects)
         }
         stateHash.fold(UInt64(bitPattern: request.revision.rawValue))
         effects.notes.append(.compacted(request.revision))

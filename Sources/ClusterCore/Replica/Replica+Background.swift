@@ -41,7 +41,7 @@ extension Replica {
         leaseDuties.nextExpiry = leases.nextExpiry()
         serveDurableReads(at: now, into: &effects)
         // The end of a long read frees a compaction's deletions without an event.
-        if options.usesJobs, keyspace?.store.hasReadyDeletions == true { markDirty(at: now) }
+        if keyspace?.store.hasReadyDeletions == true { markDirty(at: now) }
         if disk.commitInFlight == nil, let backendCommitDue,
            backendCommitDue <= now || store.pendingBytes >= options.backendCommitBytes || isStoreBehind
                || !reads.durable.isEmpty {
@@ -111,9 +111,7 @@ extension Replica {
         (disk.commitInFlight, disk.bytesInFlight) = (nil, 0)
         sizeChanged(to: size)
         (disk.written, disk.writtenLogBytes) = (inFlight.applied, disk.takenLogBytes)
-        if options.diskBudget != nil, upkeep.snapshotTicket == nil {
-            effects.logChores.append(.storeHolds(disk.written))
-        }
+        if upkeep.snapshotTicket == nil { effects.logChores.append(.storeHolds(disk.written)) }
         if let storeToken = inFlight.storeToken { store.batchCommitted(storeToken) }
         if store.hasPendingChanges || !disk.smallChanges.isEmpty || applied.index > disk.written { markDirty(at: now) }
         if !disk.compactions.isEmpty, store.finishedCompactRevision >= store.compactRevision {
@@ -151,7 +149,7 @@ extension Replica {
         (self.backend, leases, backlog) = (backend, state.leases, Backlog())
         let oldKeys = keyspace.replace(store: state.store, leaseKeys: leases.takeKeys(), reader: reader,
                                        into: &effects.watch)
-        if options.usesJobs { effects.discarded.append(Discarded((old, oldKeys))) }
+        effects.discarded.append(Discarded((old, oldKeys)))
         membership = state.membership
         if state.membership.member(id) != nil { contacts = [] }
         alarms = state.alarms
@@ -186,7 +184,7 @@ extension Replica {
             return true
         }
         raft.handle(.snapshotInstalled(snapshot, from: peer), at: now, wall: wall, into: &raftEffects)
-        if options.diskBudget != nil { upkeep.snapshotTicket = raft.ticketOfWholeLog }
+        upkeep.snapshotTicket = raft.ticketOfWholeLog
         effects.notes.append(.snapshotInstalled(snapshot.position))
         effects.notes.append(.membershipChanged(membership))
         noticeRemoval(into: &effects)

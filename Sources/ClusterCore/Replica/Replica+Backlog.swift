@@ -68,9 +68,8 @@ extension Replica {
                 break
             }
             backlog.blockedSince = nil
-            guard backlog.steps < options.stepsPerTurn || !options.usesJobs else { break }
-            guard !applyOnLoop(entry, at: now, into: &effects) else { continue }
-            if options.usesJobs { backlog.needsJob = true } else { startApplyJob(at: now, into: &effects) }
+            guard backlog.steps < options.stepsPerTurn else { break }
+            if !applyOnLoop(entry, at: now, into: &effects) { backlog.needsJob = true }
         }
         if applied.index > before { reportApplied(at: now) }
     }
@@ -152,7 +151,7 @@ extension Replica {
         var commands: [KeyCommand] = []
         let room = roomForChanges
         var entryBytes = 0
-        for entry in backlog.entries.prefix(options.usesJobs ? 256 : 1) {
+        for entry in backlog.entries.prefix(256) {
             guard let command = KeyCommand(entry, by: self) else { break }
             commands.append(command)
             entryBytes += entry.cost
@@ -243,10 +242,8 @@ extension Replica {
         let header = header(revision: revision)
         if !answer.hasReads {
             effects.answers.append((token, keyspace.encode(answer, header: header)))
-        } else if options.usesJobs {
-            effects.unreadAnswers.append(UnreadAnswer(token: token, header: header, answer: answer, backend: backend))
         } else {
-            effects.answers.append((token, keyspace.readingBackend { $0.encode(answer, header: header) }))
+            effects.unreadAnswers.append(UnreadAnswer(token: token, header: header, answer: answer, backend: backend))
         }
     }
 }
@@ -257,6 +254,15 @@ package struct UnreadAnswer: Sendable {
     package let header: ResponseHeader
     package let answer: WriteAnswer
     package let backend: any Backend
+
+    /// Reads the whole answer at once. A node streams it instead.
+    package func read() throws -> Answer {
+        var buffer = AnswerBuffer()
+        let reader: any BackendReader = try backend.makeReader()
+        defer { reader.release() }
+        try answer.write(header: header, reader: reader, into: &buffer)
+        return .encoded(buffer.writer.bytes)
+    }
 }
 
 extension LeaseTable {

@@ -14,7 +14,7 @@ extension Replica {
     package func backendWasDefragmented(at now: Instant) {
         guard !isHalted else { return }
         sizeChanged(to: backend.size)
-        if let budget = options.diskBudget, disk.size.allocatedBytes <= budget.storeLimit(for: disk.size) {
+        if disk.size.allocatedBytes <= options.diskBudget.storeLimit(for: disk.size) {
             upkeep.nextDefragmentation = .zero
             upkeep.defragmentationAttempts = 0
         }

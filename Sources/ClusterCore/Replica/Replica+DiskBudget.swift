@@ -23,7 +23,7 @@ package struct DiskBudget: Sendable {
     package func logLimit(for size: BackendSize) -> Int { 2 * Int(size.usedBytes) + logSlackBytes }
 }
 
-// The member tells its owner when files can shrink or go. All of this is off without `ReplicaOptions.diskBudget`.
+// The member tells its owner when files can shrink or go.
 extension Replica {
     struct Upkeep {
         var nextReview: Instant
@@ -53,7 +53,8 @@ extension Replica {
             effects.removesOlderStores = true
             effects.logChores.append(.storeHolds(disk.written))
         }
-        guard now >= upkeep.nextReview, let budget = options.diskBudget else { return }
+        guard now >= upkeep.nextReview else { return }
+        let budget: DiskBudget = options.diskBudget
         upkeep.nextReview = now + budget.interval
         let applied = disk.appliedLogBytes - exchange(&upkeep.reviewedLogBytes, with: disk.appliedLogBytes)
         guard applied <= budget.quietBytes else { return }

@@ -59,14 +59,12 @@ extension Replica {
     /// The keys as readers see them.
     var snapshot: StoreSnapshot { jobs.running?.snapshot ?? store.snapshot() }
 
-    /// Runs `work` as a job, and then `complete` on the loop. Without `options.usesJobs` both run at once.
-    /// `work` must not use the replica.
+    /// Runs `work` as a job, and then `complete` on the loop. `work` must not use the replica.
     func runJob<Result>(
         at now: Instant, into effects: inout ReplicaEffects, _ work: @escaping (Keyspace) -> Result,
         then complete: @escaping (Replica, Result, Instant, inout ReplicaEffects) -> Void
     ) {
         guard let keyspace else { preconditionFailure("a second job") }
-        guard options.usesJobs else { return complete(self, keyspace.readingBackend(work), now, &effects) }
         let result = Slot<Result>()
         jobs.running = RunningJob(
             keyspace: keyspace, snapshot: keyspace.store.snapshot(), figures: keyspace.figures, since: now
@@ -81,11 +79,10 @@ extension Replica {
     /// Runs `work` on a third thread, beside jobs and the loop. It must use neither the replica nor the keyspace.
     /// One side job runs at a time.
     func runSideJob<Result>(
-        at now: Instant, into effects: inout ReplicaEffects, _ work: @escaping () -> Result,
+        into effects: inout ReplicaEffects, _ work: @escaping () -> Result,
         then complete: @escaping (Replica, Result, Instant, inout ReplicaEffects) -> Void
     ) {
         precondition(jobs.side == nil, "a second side job")
-        guard options.usesJobs else { return complete(self, work(), now, &effects) }
         let result = Slot<Result>()
         jobs.side = { replica, now, effects in
             guard let value = result.value.take() else { preconditionFailure("a side job was finished before it ran") }
@@ -101,10 +98,7 @@ extension Replica {
     }
 
     /// Starts a job for a request when its turn comes.
-    func queueJob(
-        for token: RequestToken?, at now: Instant, into effects: inout ReplicaEffects, _ start: @escaping Completion
-    ) {
-        guard options.usesJobs else { return start(self, now, &effects) }
+    func queueJob(for token: RequestToken?, into effects: inout ReplicaEffects, _ start: @escaping Completion) {
         guard let token, jobs.waiting.count >= Replica.maxWaitingJobs else {
             return jobs.waiting.append(WaitingJob(token: token, start: start))
         }

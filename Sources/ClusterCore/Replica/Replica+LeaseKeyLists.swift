@@ -41,7 +41,7 @@ extension Replica {
     private func queueLists(at now: Instant, into effects: inout ReplicaEffects) {
         guard !leaseKeyLists.isUnderWay, !leaseKeyLists.waiting.isEmpty else { return }
         leaseKeyLists.isUnderWay = true
-        queueJob(for: nil, at: now, into: &effects) { $0.startLists(at: $1, into: &$2) }
+        queueJob(for: nil, into: &effects) { $0.startLists(at: $1, into: &$2) }
     }
 
     private func startLists(at now: Instant, into effects: inout ReplicaEffects) {
@@ -50,7 +50,7 @@ extension Replica {
         runJob(at: now, into: &effects) { keyspace in
             Dictionary(uniqueKeysWithValues: leases.map { ($0, keyspace.leaseKeys.unorderedKeys(of: $0)) })
         } then: { replica, keys, now, effects in
-            replica.runSideJob(at: now, into: &effects) {
+            replica.runSideJob(into: &effects) {
                 Replica.replies(to: batch, keys: keys, auth)
             } then: { replica, replies, now, effects in
                 for reply in replies { replica.send(reply, into: &effects) }

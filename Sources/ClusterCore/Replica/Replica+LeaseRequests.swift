@@ -14,7 +14,7 @@ extension Replica {
         }
         leaseDuties.listers.append((token, caller))
         guard leaseDuties.listers.count == 1 else { return }
-        queueJob(for: nil, at: now, into: &effects) { replica, now, effects in
+        queueJob(for: nil, into: &effects) { replica, now, effects in
             let listers = exchange(&replica.leaseDuties.listers, with: [])
             let (expiries, auth) = (replica.leases.unorderedExpiries, replica.auth)
             replica.runJob(at: now, into: &effects) { keyspace in
@@ -56,7 +56,7 @@ extension Replica {
         if let leaseKeys = keysWithinTurn(of: lease) {
             return complete(self, check(leaseKeys), now, &effects)
         }
-        queueJob(for: token, at: now, into: &effects) { replica, now, effects in
+        queueJob(for: token, into: &effects) { replica, now, effects in
             replica.runJob(at: now, into: &effects, { check($0.leaseKeys) }, then: complete)
         }
     }

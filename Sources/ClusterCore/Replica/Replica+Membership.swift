@@ -62,7 +62,7 @@ extension Replica {
     /// an entry of its term has the cluster's accounts, or else cannot commit. Any other member needs a read round.
     func askChanges(at now: Instant, into effects: inout ReplicaEffects) {
         guard !changes.pending.isEmpty, raft.leader != .none else { return }
-        let isCurrent: Bool = raft.isLeader && applied.term == raft.term || !options.confirmsOwnState
+        let isCurrent: Bool = raft.isLeader && applied.term == raft.term
         for change in changes.pending where change.term == .zero && !change.isConfirming {
             if isCurrent {
                 confirmChange(change.number, at: now, into: &effects)
@@ -82,7 +82,7 @@ extension Replica {
         let change: PendingChange = changes.pending[at]
         do throws(ServiceError) {
             guard case .caller(let caller) = recognise(change.credential, at: now) else { throw .invalidAuthToken }
-            if options.confirmsOwnState { try auth.requireRoot(caller) }
+            try auth.requireRoot(caller)
         } catch {
             return changeRefused(number, error, into: &effects)
         }

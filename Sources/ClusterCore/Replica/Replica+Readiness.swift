@@ -44,7 +44,7 @@ extension Replica {
             if kind == .authEnable { isAuthEnabled = true }
             if isAuthEnabled, kind != .authenticate { readiness.lastAccountChange = entry.index }
         }
-        if !options.confirmsOwnState || hasPlantedReadiness { readiness.phase = .applying(through: .zero) }
+        if hasPlantedReadiness { readiness.phase = .applying(through: .zero) }
     }
 
     func askForReadiness(at now: Instant, wall: WallTime) {

@@ -448,7 +448,7 @@ extension Replica {
     /// This member may have been cut off while the accounts changed, and the leader does not know the caller. So a
     /// renewal is judged again behind a read round. The keys of a lease have such a round anyway.
     private func resend(_ question: LeaderQuestion, _ number: UInt64, into effects: inout ReplicaEffects) {
-        guard question.wantsKeys == nil, options.confirmsOwnState, raft.leader != .none else {
+        guard question.wantsKeys == nil, raft.leader != .none else {
             return send(question, number, into: &effects)
         }
         reads.questions.append(.renewal(number: number))

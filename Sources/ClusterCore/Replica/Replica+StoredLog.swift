@@ -1,7 +1,7 @@
 import Base
 import Raft
 
-// The shell's part in serving followers from the log's files. See `MemberFiles.servesFollowersFromLog`.
+// The shell's part in serving followers from the log's files.
 extension Replica {
     /// The reads that consensus has asked for. Call after each `flush`. Each must end in one `finishLogRead`.
     package func takeLogReads() -> [LogRead] { raft.takeLogReads() }

@@ -94,11 +94,9 @@ extension Replica {
 
     private func tellHubNow(_ input: WatchInput, on stream: WatchStreamID, into effects: inout ReplicaEffects) -> Bool {
         guard let hub = keyspace?.hub else { return false }
-        if options.usesJobs {
-            let steps = hub.steps(of: input, on: stream)
-            guard watches.steps + steps <= options.stepsPerTurn else { return false }
-            watches.steps += steps
-        }
+        let steps = hub.steps(of: input, on: stream)
+        guard watches.steps + steps <= options.stepsPerTurn else { return false }
+        watches.steps += steps
         hub.take(input, on: stream, into: &effects.watch)
         return true
     }
@@ -135,7 +133,7 @@ extension Replica {
 
     func startCatchUpJob(at now: Instant, into effects: inout ReplicaEffects) {
         // Writes wait for the job, so it is short. Fewer bytes would cut responses that etcd sends whole.
-        let budget = options.usesJobs ? WatchCatchUpBudget(revisions: 2_000, passes: 4) : WatchCatchUpBudget()
+        let budget = WatchCatchUpBudget(revisions: 2_000, passes: 4)
         runJob(at: now, into: &effects) { keyspace in
             Result { () throws(ServiceError) in
                 var outputs: [WatchOutput] = []

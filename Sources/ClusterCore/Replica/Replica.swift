@@ -97,7 +97,7 @@ public final class Replica {
         disk = DiskState(
             written: state.applied.index, size: backend.size, compactedLogBytes: -appliedBytes,
             compactedThrough: restart.start.index)
-        upkeep = Upkeep(nextReview: options.diskBudget.map { now + $0.interval } ?? .distantFuture)
+        upkeep = Upkeep(nextReview: now + options.diskBudget.interval)
         let hub = WatchHub(
             currentRevision: state.store.revision, compactRevision: state.store.compactRevision,
             limits: options.watchLimits, progressInterval: options.effectiveWatchProgressInterval,
@@ -253,12 +253,8 @@ public final class Replica {
             store.compactStep(maxKeys: Replica.compactionStepKeys)
             markDirty(at: now)
         }
-        if !options.usesJobs {
-            if hub.hasCatchUpWork { startCatchUpJob(at: now, into: &effects) }
-            applyBacklog(at: now, into: &effects)
-        }
         maintain(at: now, into: &effects)
-        if options.usesJobs { startNextJob(at: now, into: &effects) }
+        startNextJob(at: now, into: &effects)
     }
 
     /// Keys looked at in one step of compaction: about 100 us, so that the loop answers in between.

@@ -257,14 +257,12 @@ public struct ReplicaEffects: Sendable {
     public var notes: [ReplicaNote] = []
     /// The limits that have refused a request, each once.
     package var reachedLimits: [ReplicaLimit] = []
-    // Only with `ReplicaOptions.usesJobs`:
     package var job: ApplyJob?
     package var sideJob: ApplyJob?
     package var unreadAnswers: [UnreadAnswer] = []
     package var discarded: [Discarded] = []
     /// Watch streams that end with "too many requests": their requests come faster than the member takes them.
     package var overloadedStreams: [WatchStreamID] = []
-    // Only with `ReplicaOptions.diskBudget`:
     /// For the log's writer, after `persist`.
     package var logChores: [LogChore] = []
     /// Defragment the backend, and then call `Replica.backendWasDefragmented`.
@@ -347,13 +345,7 @@ public struct ReplicaOptions: Sendable {
     /// The memory of the same commands.
     /// Small ones may take half as much again, so that large ones cannot shut them out.
     package var maxPendingBytes = 512 << 20
-    /// The owner runs `ReplicaEffects.job` and reads `unreadAnswers`. Otherwise the member does both on its loop.
-    package var usesJobs = false
-    /// A read round precedes readiness, and each request that was judged without the current leader. Only the
-    /// simulator's profile `ambush` switches it off, because lessons name its seeds.
-    package var confirmsOwnState = true
-    /// nil: the owner does not carry out the effects that make files smaller.
-    package var diskBudget: DiskBudget?
+    package var diskBudget = DiskBudget()
     /// The work of a turn on the loop, for entries, watch requests and lease requests each.
     /// A step is one key, and takes up to a microsecond.
     package var stepsPerTurn = 4_096

@@ -55,7 +55,6 @@ struct OpenedMember {
         var directory = MemberFiles(
             dataDirectory: configuration.effectiveDataDirectory, logDirectory: configuration.separateLogDirectory,
             disk: environment.disk, stores: stores)
-        directory.servesFollowersFromLog = true
         directory.logOptions = room.logOptions
         directory.doBoth = doAtOnce
         directory.relay = relayAtOnce
@@ -113,8 +112,6 @@ struct OpenedMember {
         var options = configuration.options
         options.name = configuration.name
         options.clientURLs = configuration.advertiseClientURLs.map(\.description)
-        options.usesJobs = true
-        options.diskBudget = options.diskBudget ?? DiskBudget()
         options.raft.shortensFirstTimeout = configuration.advancesFirstElection
         let budget = MemoryBudget(
             bytes: configuration.memoryBudgetBytes > 0 ? configuration.memoryBudgetBytes : MemoryBudget.automaticBytes,

@@ -94,8 +94,6 @@ public struct Dials: Sendable {
     var shrinksSegments = false
     /// As `--initial-election-tick-advance`.
     var advancesFirstElection = false
-    /// As a real node does. A program that drives `Replica` itself does not.
-    var servesFollowersFromLog = false
     /// Jobs that take up to three election timeouts.
     var longJobsPerMille = 0
     /// The size of each member's disk at first. nil: it is endless.
@@ -170,9 +168,7 @@ public struct Dials: Sendable {
             options.raft.maxUnappliedBytes = among([4 << 10, 64 << 20])
             options.raft.maxUncommittedBytes = among([20 << 10, 256 << 20])
             options.raft.maxReadRounds = among([1, 2, 8])
-            options.raft.failsOverQuickly = among([true, true, false])
-            options.raft.leavesStuckDisk = among([true, true, false])
-            options.raft.forwardsProposals = true
+            options.failsLikeEtcd = among([false, false, true])
             options.backendCommitInterval = .milliseconds(among([5, 100, 250, 2000]))
             options.backendCommitBytes = among([2 << 10, 64 << 10, 8 << 20])
             options.watchProgressInterval = .milliseconds(among([500, 5_000, 600_000]))
@@ -212,7 +208,7 @@ public struct Dials: Sendable {
             options.snapshotCount = among([10, 50, 400])
             options.raft.keptEntries = among([0, 1, 20])
             options.raft.maxAppendBytes = among([1, 200, 4 << 10])
-            options.raft.failsOverQuickly = among([true, false])
+            options.failsLikeEtcd = among([false, true])
             options.backendCommitInterval = .milliseconds(among([5, 50, 250]))
             options.backendCommitBytes = among([2 << 10, 64 << 10])
             let election = among([(300, 30), (1000, 100)] as [(Int64, Int64)])
@@ -232,7 +228,7 @@ public struct Dials: Sendable {
             dials.syncTime = among([100_000...3_000_000, 10_000...50_000])
             options.snapshotCount = among([50, 400, 5000])
             options.raft.keptEntries = among([20, 500])
-            options.raft.failsOverQuickly = among([true, true, false])
+            options.failsLikeEtcd = among([false, false, true])
             let election = among([(300, 30), (1000, 100)] as [(Int64, Int64)])
             options.raft.electionTimeout = .milliseconds(election.0)
             options.raft.heartbeatInterval = .milliseconds(election.1)
@@ -305,23 +301,17 @@ public struct Dials: Sendable {
         if profile == .sequential { dials.mix = [(.put, 24), (.delete, 4), (.compareAndSwap, 14), (.putAll, 5)] }
         // The watch is on one more node than there are voters, so that every member serves some.
         dials.options = options
-        // Lessons name seeds of `ambush`, so its runs stay as they are.
-        if profile != .ambush { (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0) }
-        dials.options.raft.keepsFirstTimeout = profile == .ambush
-        dials.options.raft.savesMessages = profile != .ambush
-        dials.options.confirmsOwnState = profile != .ambush
-        dials.options.raft.backsOff = profile != .ambush
-        dials.options.raft.comparesDiskWithHeirs = profile != .ambush
-        if profile != .ambush { dials.drawLogLimits(using: &generator) }
-        if profile != .ambush { dials.drawJobs(using: &generator) }
-        if profile != .ambush { dials.drawDiskBudget(using: &generator) }
+        (dials.shrinksSegments, dials.advancesFirstElection) = (number(0...3) > 0, number(0...3) > 0)
+        dials.drawLogLimits(using: &generator)
+        dials.drawJobs(using: &generator)
+        dials.drawDiskBudget(using: &generator)
         return dials
     }
 
     /// Whether nothing gets lost on its way but with a process: then every call has an answer as soon as that can be known.
     public var promisesAnswers: Bool {
         faults.isSubset(of: [.kill, .transfer, .compaction, .reset]) && lossPerMille == 0 && lostAnswersPerMille == 0
-            && longJobsPerMille == 0
+            && longJobsPerMille == 0 && !options.failsLikeEtcd
     }
 
     /// The fault classes in a fixed order, for texts.

@@ -400,8 +400,7 @@ final class Nemesis {
         ambush.abdicating = nil
         later(simulation, after: arrival - simulation.time + 1) { [self] in
             guard isTrouble else { return }
-            // Lessons name seeds of `ambush`, so its runs stay as they are.
-            if dials.profile != .ambush, chance(75), isolate(node, withFollowerBesides: heir, simulation) { return }
+            if chance(75), isolate(node, withFollowerBesides: heir, simulation) { return }
             isolate(node, butFor: 10, simulation, for: span(around: electionTimeout * 2))
         }
     }

@@ -110,8 +110,7 @@ final class ClientWorld {
     /// Clients finish their call and start none.
     var isQuiet = false
     private let weights: Int
-    /// nil in `ambush`: lessons name its seeds, so its runs stay as they are.
-    private let timeToLive: TimeToLiveClient?
+    private let timeToLive: TimeToLiveClient
     /// Reads of the past go back this many revisions.
     static let oldestRead: Int64 = 60
 
@@ -120,7 +119,7 @@ final class ClientWorld {
         self.generator = generator
         judge = HistoryJudge(clockDrift: dials.faults.contains(.clockLeap) ? nil : dials.maxDriftPPM > 0 ? 0.11 : 0.001,
                              overdueBound: dials.options.raft.electionTimeout.nanoseconds * 4 + 10_000_000_000)
-        timeToLive = dials.profile == .ambush ? nil : TimeToLiveClient(dials, generator.split("time to live"))
+        timeToLive = TimeToLiveClient(dials, generator.split("time to live"))
         weights = dials.mix.reduce(0) { $0 + $1.1 }
     }
 
@@ -164,7 +163,7 @@ final class ClientWorld {
         case .compared: preconditionFailure("nobody logs in")
         case .call:
             if isQuiet { return simulation.schedule(.client(client, serial: serial, .call), after: 50_000_000) }
-            timeToLive?.mayCall(newestLease: nextLease, in: simulation)
+            timeToLive.mayCall(newestLease: nextLease, in: simulation)
             begin(client, simulation)
         case .answer(let answer, let revision): finish(client, outcome(of: answer, revision, for: client), simulation)
         case .evaluate(let grant, let token, let node, let life):
@@ -444,7 +443,7 @@ final class ClientWorld {
 
     /// The next entry of the one true log.
     func committed(_ index: UInt64, _ entry: Ledger.Version, in simulation: Simulation) -> Violation? {
-        timeToLive?.committed(index, at: simulation.time)
+        timeToLive.committed(index, at: simulation.time)
         return judge.committed(index, entry, at: simulation.time)
     }
 
@@ -464,13 +463,7 @@ final class ClientWorld {
         guard watcher.serial == serial else { return }
         switch step {
         case .connect: connect(watcher, simulation)
-        case .response(let response) where dials.options.usesJobs: arrive(response, for: watcher, simulation)
-        case .response(let response):
-            if let node = watcher.node {
-                let credit = ReplicaEvent.watch(watcher.stream, .delivered(responses: 1, bytes: response.backlogBytes))
-                simulation.schedule(.post(node, life: node.life, credit), after: 10_000)
-            }
-            consume(watcher, response, simulation)
+        case .response(let response): arrive(response, for: watcher, simulation)
         case .read: readOutbox(watcher, simulation)
         case .ended: end(watcher, simulation, reconnectAfter: number(1_000_000...200_000_000))
         case .leave:
@@ -528,8 +521,6 @@ final class ClientWorld {
         guard let (watcher, serial) = streams[output.stream.rawValue], watcher.serial == serial else { return }
         // One connection: in order.
         watcher.lastArrival = max(watcher.lastArrival + 1, simulation.time + number(20_000...500_000))
-        // With an outbox, the responses wait there.
-        if !dials.options.usesJobs { watcher.lastArrival += number(isQuiet ? 10_000...100_000 : watcher.consumption) }
         simulation.schedule(.watcher(watcher, serial: serial, .response(output.response)), after: watcher.lastArrival - simulation.time)
     }
 

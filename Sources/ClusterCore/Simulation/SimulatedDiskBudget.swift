@@ -7,7 +7,6 @@ extension Dials {
     /// Small limits, so that cuts of the log and defragmentations are common.
     mutating func drawDiskBudget(using generator: inout SeededGenerator) {
         func among(_ choices: [Int]) -> Int { choices[Int(generator.next() % UInt64(choices.count))] }
-        guard among([0, 1, 1, 1, 1, 1]) == 1 else { return }
         var budget = DiskBudget()
         budget.interval = options.raft.electionTimeout
         budget.quietBytes = among([4 << 10, 1 << 20])
@@ -20,7 +19,7 @@ extension Dials {
 
     var logOptions: LogOptions {
         var log = LogOptions(segmentSizeBytes: segmentBytes)
-        if options.diskBudget != nil { log.reserveBytes = 256 << 20 }
+        log.reserveBytes = 256 << 20
         return log
     }
 }
@@ -108,7 +107,7 @@ extension Simulation {
 
     /// In half of the runs the data shrink at the end, so that the members' files must follow.
     func compactAtEnd() {
-        guard dials.options.diskBudget != nil, diskChance.next() % 2 == 0,
+        guard diskChance.next() % 2 == 0,
             let node = nodes.first(where: { $0.process?.replica.isLeader == true })
         else { return }
         var body = ByteWriter()
@@ -120,7 +119,8 @@ extension Simulation {
     /// A file that a quiet member should not have, or that is too large.
     func excess(on node: SimulatedNode) -> String? {
         // A file whose removal has failed stays until the next start.
-        guard let budget = dials.options.diskBudget, let process = node.process, !node.hadDiskFault else { return nil }
+        guard let process = node.process, !node.hadDiskFault else { return nil }
+        let budget: DiskBudget = dials.options.diskBudget
         let stores = (try? node.disk.list(StoreDirectory.directory(in: node.dataDirectory))) ?? []
         if stores.count != 1 { return "n\(node.number) has the stores \(stores)" }
         let size = process.backend.size

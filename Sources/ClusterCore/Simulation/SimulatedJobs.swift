@@ -6,8 +6,6 @@ extension Dials {
     /// Small limits, so that jobs, large revisions and a store that is behind are all common.
     mutating func drawJobs(using generator: inout SeededGenerator) {
         func among(_ choices: [Int]) -> Int { choices[Int(generator.next() % UInt64(choices.count))] }
-        options.usesJobs = among([0, 1, 1, 1, 1, 1]) == 1 || profile == .heavy
-        guard options.usesJobs else { return }
         options.stepsPerTurn = among(profile == .heavy ? [1, 4] : [1, 4, 16, options.stepsPerTurn])
         let isStoreFast = commitTime.upperBound <= 8_000_000
         options.maxUnwrittenBytes = among([isStoreFast ? 32 << 10 : 256 << 10, 256 << 10, options.maxUnwrittenBytes])
@@ -53,7 +51,6 @@ extension Simulation {
 
     /// As `MemberMemory`: now and then the budget has no room for watch events.
     func giveRoomToWatchers(_ node: SimulatedNode, _ process: SimulatedNode.Process) {
-        guard dials.options.usesJobs else { return }
         let isShort = jobChance.next() % 64 == 0
         process.replica.setRoomForWatchers(bytes: isShort ? Int(jobChance.next() % 2) * 500 : .max, large: !isShort)
         if isShort { scheduleTurn(node, process) }
@@ -66,15 +63,11 @@ extension Simulation {
     }
 
     func read(_ unread: UnreadAnswer, on node: SimulatedNode) {
-        var buffer = AnswerBuffer()
         do {
-            let reader = try unread.backend.makeReader()
-            defer { reader.release() }
-            try unread.answer.write(header: unread.header, reader: reader, into: &buffer)
+            world.answered(unread.token, try unread.read(), by: node, self)
         } catch {
-            return fail(Violation("answer", "the answer to a write that was applied cannot be read: \(error)"), node)
+            fail(Violation("answer", "the answer to a write that was applied cannot be read: \(error)"), node)
         }
-        world.answered(unread.token, .encoded(buffer.writer.bytes), by: node, self)
     }
 
     /// Checks that apply to every turn, whatever the member's jobs do.
@@ -85,7 +78,7 @@ extension Simulation {
         if let firstLedTerm, process.seen.term > firstLedTerm {
             return Violation("steady-leader", "term \(process.seen.term) began, though no fault has struck")
         }
-        guard dials.options.confirmsOwnState, process.replica.isReady else { return nil }
+        guard process.replica.isReady else { return nil }
         let shown = exchange(&node.shownRevision, with: process.seen.revision)
         guard process.seen.revision < shown else { return nil }
         return Violation("never-back", "the member has shown revision \(shown), and serves \(process.seen.revision)")

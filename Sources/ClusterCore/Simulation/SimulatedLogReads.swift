@@ -7,7 +7,6 @@ extension Dials {
     /// Small limits, so that reads of the log, full followers and snapshots are all common.
     mutating func drawLogLimits(using generator: inout SeededGenerator) {
         func among(_ choices: [Int]) -> Int { choices[Int(generator.next() % UInt64(choices.count))] }
-        servesFollowersFromLog = among([0, 1, 1, 1, 1, 1]) == 1
         options.raft.maxCachedBytes = among([0, 2 << 10, 64 << 10])
         options.raft.keptStoredBytes = among([0, 8 << 10, 256 << 10])
         options.raft.maxStoredBytes = among(faults.contains(.snapshotChurn) ? [0, 8 << 10] : [0, 64 << 10, 1 << 30])

@@ -175,9 +175,7 @@ extension Simulation {
         transfer.isWaiting = true
         let install = { [self] in
             // As `StoreSuccession`.
-            if dials.options.diskBudget != nil, transfer.storeNumber < process.storeNumber {
-                return give(up: transfer, target)
-            }
+            if transfer.storeNumber < process.storeNumber { return give(up: transfer, target) }
             guard !transfer.isFinished, target.process === process, process.replica.wants(metadata), let reader = try? backend.makeReader(), let state = try? ReplicaState.load(from: reader),
                   (try? target.stores.sync()) != nil else { return give(up: transfer, target) }
             if let violation = Invariants.installing(metadata, on: process) { return fail(violation, target) }

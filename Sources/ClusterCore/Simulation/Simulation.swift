@@ -200,7 +200,6 @@ public final class Simulation {
         var files = MemberFiles(dataDirectory: node.dataDirectory, disk: node.disk, stores: node.stores)
         files.logOptions = dials.logOptions
         node.disk.sizeBytes = node.diskBytes ?? dials.diskBytes
-        files.servesFollowersFromLog = dials.servesFollowersFromLog
         let opened: MemberFiles.Opened
         let reader: any BackendReader
         do {
@@ -250,7 +249,7 @@ public final class Simulation {
         statistics.starts += 1
         report(.started(node.id, name: "n\(node.number)", lostEntries: node.lastIndexAtEnd > shadow.last ? shadow.last + 1...node.lastIndexAtEnd : nil))
         trace?.add(self, "n\(node.number) starts, term \(process.seen.term) applied \(process.seen.applied) last \(shadow.last)")
-        if dials.options.confirmsOwnState { process.earlyClient = EarlyClient(calling: node, in: self) }
+        process.earlyClient = EarlyClient(calling: node, in: self)
         if opened.state.configuration.voters == [node.id], !opened.state.configuration.isJoint { post(.campaign, to: node) }
         scheduleTurn(node, process)
     }
@@ -415,7 +414,7 @@ public final class Simulation {
         if let install = process.waitingInstall, replica.isAtRest {
             process.waitingInstall = nil
             install()
-            if dials.options.usesJobs { scheduleTurn(node, process) }
+            scheduleTurn(node, process)
         }
         releaseHeldCalls(node, process)
         arm(node, process)

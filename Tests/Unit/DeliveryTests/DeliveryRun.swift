@@ -39,7 +39,7 @@ final class DeliveryRun {
         (isTight, fillsAfterGrant) = budgetBytes == nil ? (dice.oneIn(3), dice.oneIn(4)) : (false, false)
         let bounds = DeliveryRun.bounds(dice, isTight: isTight)
         var options = ReplicaOptions()
-        (options.name, options.usesJobs, options.maxRequestBytes) = ("n1", true, 200_000)
+        (options.name, options.maxRequestBytes) = ("n1", 200_000)
         options.watchLimits.outstandingBytes = dice.pick(20_000, 4 << 20)
         options.watchLimits.largeRevisionBytes = dice.pick(30_000, 4 << 20)
         budget = MemoryBudget(

@@ -355,9 +355,22 @@ final class SoleMember {
             replica.handle(event, at: now, wall: wall, into: &news)
             replica.flush(at: now, wall: wall, into: &news)
             var turns = 0
-            while replica.hasBackgroundWork, turns < 64 {
-                replica.work(at: now, into: &news)
+            while replica.hasBackgroundWork && turns < 64 || news.job != nil || news.sideJob != nil {
+                if let job = news.job.take() {
+                    job.run()
+                    replica.finishJob(at: now, wall: wall, into: &news)
+                } else if let job = news.sideJob.take() {
+                    job.run()
+                    replica.finishSideJob(at: now, into: &news)
+                } else {
+                    replica.work(at: now, into: &news)
+                }
+                replica.flush(at: now, wall: wall, into: &news)
                 turns += 1
+            }
+            // The store of a fuzzed image may be unreadable.
+            for unread in news.unreadAnswers {
+                if let answer = try? unread.read() { news.answers.append((unread.token, answer)) }
             }
             for batch in news.persist { events.append(.persisted(batch.ticket)) }
             for commit in news.backendCommits {

@@ -21,10 +21,8 @@ import Testing
     }
 
     /// A leader whose client has written for a heartbeat interval without a pause.
-    private func leaderInAStreak(savesMessages: Bool = true) -> Single {
-        var options = benchOptions()
-        options.savesMessages = savesMessages
-        let leader = Single(options: options)
+    private func leaderInAStreak() -> Single {
+        let leader = Single()
         leader.lead()
         leader.wait(pause)
         let end = leader.now + beat
@@ -61,9 +59,5 @@ import Testing
         let leader = leaderInAStreak()
         leader.receive(.forward(stream: 1, number: 1, payloads: [[3]]), from: 2, term: leader.term)
         #expect(write(leader) == [2])
-    }
-
-    @Test func theOptionSwitchesItOff() {
-        #expect(write(leaderInAStreak(savesMessages: false)) == [2, 3])
     }
 }

@@ -390,14 +390,6 @@ import Testing
         #expect(single.core.status(includingPeers: true).peers.first { $0.id == member(2) }?.match == all)
     }
 
-    @Test func withoutForwardingAFollowerRefuses() {
-        var options = benchOptions()
-        options.forwardsProposals = false
-        let single = Single(options: options)
-        single.receive(.heartbeat(commit: .zero, round: .none), from: 2, term: 1)
-        #expect(single.step(.propose(payloads: [[1]])).proposalsRefused == [.noLeader])
-    }
-
     @Test func withoutALeaderProposalsAreRefused() {
         let single = Single()
         #expect(single.step(.propose(payloads: [[1]])).proposalsRefused == [.noLeader])

@@ -173,16 +173,13 @@ final class SimulatedCluster {
     var elections = 0
     var leadersFoundGone = 0
     var stuckDisks = 0
-    /// The members serve followers from their disks.
-    let readsLog: Bool
     var entriesRead = 0
     var fullFollowers = 0
     var staticVoters: [MemberID]?
     private var flushes = 0
     var trace: ((String) -> Void)?
 
-    init(seed: UInt64, nodeCount: Int, voters: Int, options: RaftOptions, weather: Weather, readsLog: Bool = false) {
-        self.readsLog = readsLog
+    init(seed: UInt64, nodeCount: Int, voters: Int, options: RaftOptions, weather: Weather) {
         self.seed = seed
         self.options = options
         self.weather = weather
@@ -321,7 +318,7 @@ final class SimulatedCluster {
         node.store = node.durableStore
         var restart = RaftRestart(hardState: node.disk.hardState, configuration: node.store.configuration, start: node.disk.start,
                                   entries: node.disk.entries, applied: node.store.position.index, appliedTerm: node.store.position.term)
-        if readsLog { restart.leaveAppliedEntriesOnDisk() }
+        restart.leaveAppliedEntriesOnDisk()
         node.process = Process(RaftCore(id: node.id, options: options, restart: restart, generator: SeededGenerator(seed: generator.next()), now: now))
         node.lastCommit = node.process!.core.commit
         node.wakeAt = .distantFuture
@@ -418,10 +415,8 @@ final class SimulatedCluster {
             throw fail("\(node.id): the log's bytes are off: \(core.logBytes), \(core.appliedBytes) applied")
         }
         if core.isFull { fullFollowers += 1 }
-        if let stored = core.stored {
-            guard stored.last == core.log.start, stored.start.index <= node.durableStore.position.index else {
-                throw fail("\(node.id): the stored log \(stored) does not fit memory and store")
-            }
+        guard core.stored.last == core.log.start, core.stored.start.index <= node.durableStore.position.index else {
+            throw fail("\(node.id): the stored log \(core.stored) does not fit memory and store")
         }
         for peer in status.peers {
             guard peer.match < peer.next else { throw fail("\(node.id): match not below next for \(peer)") }

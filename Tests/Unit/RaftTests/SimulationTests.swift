@@ -17,6 +17,7 @@ func simulationOptions() -> RaftOptions {
     options.electionTimeout = .milliseconds(100)
     options.heartbeatInterval = .milliseconds(20)
     options.keptEntries = 10
+    options.maxStoredBytes = 3_000
     options.maxAppendBytes = 300
     options.maxInflightMessages = 6
     options.maxInflightBytes = 2000
@@ -50,11 +51,8 @@ func simulationOptions() -> RaftOptions {
             let weather = Weather.drawn(from: &generator, changesConfiguration: changesConfiguration)
             var options = simulationOptions()
             // Safety must not hang on what only keeps elections rare.
-            if generator.next() % 4 == 0 { options.forwardsProposals = false }
-            if generator.next() % 4 == 0 { options.checksQuorum = false }
             if generator.next() % 4 == 0 { options.preVotes = false }
             if generator.next() % 4 == 0 { options.failsOverQuickly = false }
-            if generator.next() % 4 == 0 { options.leavesStuckDisk = false }
             let cluster = SimulatedCluster(seed: seed, nodeCount: nodes, voters: voters, options: options, weather: weather)
             if !changesConfiguration { cluster.staticVoters = cluster.nodes.prefix(voters).map(\.id) }
             if ProcessInfo.processInfo.environment["RAFT_TRACE"] != nil { cluster.trace = { print($0) } }
@@ -63,7 +61,7 @@ func simulationOptions() -> RaftOptions {
                 try cluster.run(for: .milliseconds(1200))
                 try cluster.healAndSettle()
             } catch {
-                Issue.record("\(error) [\(nodes) nodes, check-quorum \(options.checksQuorum), pre-vote \(options.preVotes), \(weather)]")
+                Issue.record("\(error) [\(nodes) nodes, pre-vote \(options.preVotes), \(weather)]")
                 return
             }
             reads += cluster.readsServed

@@ -176,8 +176,7 @@ extension RaftRestart {
             options.maxFollowerBacklogBytes = [100, 1_000, 1 << 20].randomElement(using: &generator)!
             options.maxTotalInflightBytes = [500, 1 << 20].randomElement(using: &generator)!
             let cluster = SimulatedCluster(
-                seed: seed, nodeCount: changesConfiguration ? 5 : 3, voters: 3, options: options, weather: weather,
-                readsLog: true)
+                seed: seed, nodeCount: changesConfiguration ? 5 : 3, voters: 3, options: options, weather: weather)
             if !changesConfiguration { cluster.staticVoters = cluster.nodes.map(\.id) }
             cluster.startWorkAndFaults()
             try cluster.run(for: .milliseconds(1200))

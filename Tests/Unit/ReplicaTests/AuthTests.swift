@@ -348,6 +348,7 @@ private func compare(_ key: String, _ end: String = "") -> Compare { Compare(key
                 options.snapshotCount = 20
                 options.raft.keptEntries = 5
                 options.raft.keptBytesForPeers = 0
+                options.raft.maxStoredBytes = 0
             }
             try bench.populate()
             let cluster = bench.cluster

@@ -7,7 +7,6 @@ import Testing
 /// A compaction right after a large revision or a burst, while watchers are behind.
 struct CompactionGraceTests {
     private let cluster = SimulatedMembers(count: 1, seed: 1) {
-        $0.usesJobs = true
         $0.watchLimits.eventsPerRevision = 8
         $0.watchLimits.largeRevisionBytes = 512
         $0.watchLimits.outstandingBytes = 1_024

@@ -34,6 +34,7 @@ import Testing
                 $0.snapshotCount = 60
                 $0.raft.keptEntries = 10
                 $0.raft.keptBytesForPeers = 0
+                $0.raft.maxStoredBytes = 0
             }
             func random(_ bound: Int) -> Int { Int.random(in: 0..<bound, using: &cluster.generator) }
             func key() -> [UInt8] { Array("k\(random(6))".utf8) }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct LimitTests {
     @Test func failedDefragmentationsBackOff() throws {
-        let cluster = SimulatedMembers(count: 1, seed: 1) { $0.diskBudget = DiskBudget() }
+        let cluster = SimulatedMembers(count: 1, seed: 1)
         let replica = try #require(cluster.members[0].replica)
         replica.disk.size.allocatedBytes = 1 << 30
         let minutes = (Int64(1)...120).filter { minute in

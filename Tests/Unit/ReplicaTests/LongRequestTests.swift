@@ -7,7 +7,6 @@ import Testing
 /// Requests that take long must not starve the writes at their member.
 struct LongRequestTests {
     private let cluster = SimulatedMembers(count: 3, seed: 1) {
-        $0.usesJobs = true
         $0.stepsPerTurn = 16
     }
     private let follower: SimulatedMembers.Host

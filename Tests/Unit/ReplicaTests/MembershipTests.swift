@@ -121,6 +121,7 @@ extension Answer {
             $0.snapshotCount = 40
             $0.raft.keptEntries = 10
             $0.raft.keptBytesForPeers = 0
+            $0.raft.maxStoredBytes = 0
         }
         for n in 0..<100 { #expect(cluster.put(through: leader, "k\(n)")) }
         let list = try #require(try cluster.change(leader, .add(newMember(2, learner: true))).list)
@@ -321,6 +322,7 @@ func aChangeJustAfterAMemberHasStoppedKeepsTheQuorum(kind: String) throws {
             $0.snapshotCount = 30
             $0.raft.keptEntries = 10
             $0.raft.keptBytesForPeers = 0
+            $0.raft.maxStoredBytes = 0
         }
         cluster.lossPercent = 3
         // The model: one table for each index, whoever has applied it.

@@ -28,6 +28,7 @@ import Testing
             $0.snapshotCount = snapshotCount
             $0.raft.keptEntries = 0
             $0.raft.keptBytesForPeers = 0
+            $0.raft.maxStoredBytes = 0
         }
         let absent = bench.followers[0]
         bench.cluster.run(for: .seconds(5))

@@ -165,6 +165,7 @@ private func elected(_ count: Int, seed: UInt64, configure: (inout ReplicaOption
         $0.snapshotCount = 20
         $0.raft.keptEntries = 5
         $0.raft.keptBytesForPeers = 0
+        $0.raft.maxStoredBytes = 0
     }
     let follower = cluster.members.first { $0.id != leader.id }!
     cluster.crash(follower.id)
@@ -330,6 +331,7 @@ private func elected(_ count: Int, seed: UInt64, configure: (inout ReplicaOption
             $0.snapshotCount = 30
             $0.raft.keptEntries = 10
             $0.raft.keptBytesForPeers = 0
+            $0.raft.maxStoredBytes = 0
         }
         cluster.lossPercent = 5
         var tokens: [(key: String, member: SimulatedMembers.Host, token: RequestToken)] = []

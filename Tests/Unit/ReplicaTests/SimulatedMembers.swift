@@ -36,6 +36,7 @@ final class SimulatedMembers {
         case persisted(MemberID, life: Int, PersistBatch)
         case committed(MemberID, life: Int, BackendCommit)
         case snapshot(from: MemberID, to: MemberID)
+        case logRead(MemberID, life: Int, LogRead)
         case job(MemberID, life: Int, ApplyJob, isSide: Bool)
     }
     private var queue: [(at: Instant, order: Int, event: Event)] = []
@@ -50,7 +51,7 @@ final class SimulatedMembers {
     var lossPercent = 0
     /// The time that each message takes. nil: a random time of up to 2 ms.
     var oneWayDelay: TimeSpan?
-    /// With `usesJobs`: how long each job and each side job takes.
+    /// How long each job and each side job takes.
     var jobTime = TimeSpan.milliseconds(1)
     var sideJobTime = TimeSpan.milliseconds(1)
     var cuts: Set<[MemberID]> = []
@@ -95,7 +96,7 @@ final class SimulatedMembers {
 
     /// As the shell does: what is left is written, then the process ends.
     private func stopRemoved(_ host: Host) {
-        if let commit = host.replica!.isCommittingBackend ? nil : host.replica!.finalCommit() { try! host.backend.commit(commit.batch) }
+        if let commit = host.replica!.finalCommit() { try! host.backend.commit(commit.batch) }
         crash(host.id, isNoticed: true)
     }
 
@@ -105,8 +106,15 @@ final class SimulatedMembers {
         incarnation += 1
         let reader = try! member.backend.makeReader()
         let state = try! ReplicaState.load(from: reader)
-        let restart = RaftRestart(hardState: member.hardState, configuration: state.configuration, start: member.start, entries: member.entries,
-                                  applied: state.applied.index)
+        // As in a node, the applied entries stay on the disk.
+        var stored = StoredLog(start: member.start)
+        for entry in member.entries where entry.index <= state.applied.index {
+            stored.extend(to: LogPosition(index: entry.index, term: entry.term), bytes: entry.cost)
+        }
+        var restart = RaftRestart(
+            hardState: member.hardState, configuration: state.configuration, start: stored.last,
+            entries: member.entries.filter { $0.index > stored.last.index }, applied: state.applied.index)
+        restart.stored = stored
         var options = options
         options.name = "m\(id)"
         options.clientURLs = ["http://c\(id)"]
@@ -214,8 +222,18 @@ final class SimulatedMembers {
             schedule(.zero, .turn(id, life: life, .backendCommitted(commit.token, member.backend.size)))
         case .snapshot(let from, let to):
             if let receiver = member(to) { install(from: self[from], to: receiver) }
+        case .logRead(let id, let life, let read):
+            guard self[id].replica != nil, self[id].life == life else { return }
+            if self[id].isPaused { return schedule(.milliseconds(50), event) }
+            var bytes = 0
+            let entries = self[id].entries.filter { $0.index >= read.from && $0.index <= read.through }.prefix {
+                bytes += $0.cost
+                return $0.index == read.from || bytes <= read.maxBytes
+            }
+            turn(self[id]) { replica, _ in replica.finishLogRead(read, entries: Array(entries)) }
         case .job(let id, let life, let job, let isSide):
             guard self[id].replica != nil, self[id].life == life else { return }
+            if self[id].isPaused { return schedule(.milliseconds(50), event) }
             job.run()
             turn(self[id]) { replica, effects in
                 guard isSide else { return replica.finishJob(at: now, wall: wall, into: &effects) }
@@ -236,11 +254,11 @@ final class SimulatedMembers {
         replica.flush(at: now, wall: wall, into: &effects)
         while replica.hasBackgroundWork {
             replica.work(at: now, into: &effects)
-            if options.usesJobs { replica.flush(at: now, wall: wall, into: &effects) }
+            replica.flush(at: now, wall: wall, into: &effects)
         }
         carryOut(effects, of: member)
         afterTurn(member)
-        if member.wasRemoved, !replica.isCommittingBackend { return stopRemoved(member) }
+        if member.wasRemoved, replica.isAtRest { return stopRemoved(member) }
         member.timerAt = max(replica.nextDeadline, now + .microseconds(1))
     }
 
@@ -252,6 +270,10 @@ final class SimulatedMembers {
         }
         if let job = effects.job { schedule(jobTime, .job(member.id, life: member.life, job, isSide: false)) }
         if let job = effects.sideJob { schedule(sideJobTime, .job(member.id, life: member.life, job, isSide: true)) }
+        for read in member.replica!.takeLogReads() {
+            schedule(.microseconds(100), .logRead(member.id, life: member.life, read))
+        }
+        for unread in effects.unreadAnswers { member.answers[unread.token] = try! unread.read() }
         for message in effects.messages { deliver(message) }
         for (token, answer) in effects.answers { member.answers[token] = answer }
         for grant in effects.grants {
@@ -289,7 +311,7 @@ final class SimulatedMembers {
 
     private func install(from: Host, to: Host) {
         guard from.replica != nil else { return }
-        guard let replica = to.replica, !to.isPaused, !cuts.contains([from.id, to.id]), !replica.isCommittingBackend else {
+        guard let replica = to.replica, !to.isPaused, !cuts.contains([from.id, to.id]), replica.isAtRest else {
             return schedule(.milliseconds(10), .turn(from.id, life: from.life, .snapshotSent(to: to.id, succeeded: false)))
         }
         let source = try! from.backend.makeReader()

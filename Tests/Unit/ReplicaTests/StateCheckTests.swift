@@ -164,6 +164,7 @@ private func damagedCluster(_ count: Int, seed: UInt64, victim choose: (Simulate
                 $0.snapshotCount = 30
                 $0.raft.keptEntries = 5
                 $0.raft.keptBytesForPeers = 0
+                $0.raft.maxStoredBytes = 0
                 $0.quotaBytes = -1
             }
             var known: [LogIndex: StateHash] = [:]
@@ -221,6 +222,7 @@ private func damagedCluster(_ count: Int, seed: UInt64, victim choose: (Simulate
             $0.snapshotCount = 20
             $0.raft.keptEntries = 5
             $0.raft.keptBytesForPeers = 0
+            $0.raft.maxStoredBytes = 0
         }
         let follower = cluster.members.first { $0.id != leader.id }!
         cluster.crash(follower.id)

@@ -8,7 +8,6 @@ import Testing
 struct UnwrittenBytesTests {
     private static let limit = 64 << 10
     private let cluster = SimulatedMembers(count: 3, seed: 1) {
-        $0.usesJobs = true
         $0.maxUnwrittenBytes = limit
     }
     private let leader: SimulatedMembers.Host

@@ -28,7 +28,6 @@ struct DamagedMember {
         let logDirectory = Int.random(in: 0..<4, using: &random) == 0 ? root + "/wal" : nil
         var files = MemberFiles(dataDirectory: root + "/data", logDirectory: logDirectory, disk: disk, stores: stores)
         files.logOptions = LogOptions(segmentSizeBytes: 4_096)
-        files.servesFollowersFromLog = Bool.random(using: &random)
         self.files = files
         let last = UInt64.random(in: 20...60, using: &random)
         let applied = last - UInt64.random(in: 0...3, using: &random)

@@ -164,7 +164,7 @@ final class CrashCluster {
         var jobs: [Job] = []
         for (i, node) in nodes.enumerated() where node.isRunning {
             if !node.inbox.isEmpty || node.isBusy { jobs.append(.turn(i)) }
-            if !node.logJobs.isEmpty { jobs.append(.log(i)) }
+            if !node.logJobs.isEmpty || !node.logChores.isEmpty { jobs.append(.log(i)) }
             if !node.storeJobs.isEmpty { jobs.append(.store(i)) }
             if shuffle == nil, !jobs.isEmpty { break }
         }
@@ -188,19 +188,29 @@ final class CrashCluster {
         var effects = ReplicaEffects()
         let events = node.inbox
         node.inbox = []
+        if let job = node.applyJob.take() {
+            job.run()
+            replica.finishJob(at: now, wall: wall, into: &effects)
+        }
+        if let job = node.sideJob.take() {
+            job.run()
+            replica.finishSideJob(at: now, into: &effects)
+        }
         for event in events { replica.handle(event, at: now, wall: wall, into: &effects) }
         if replica.nextDeadline <= now { replica.handle(.timer, at: now, wall: wall, into: &effects) }
         replica.flush(at: now, wall: wall, into: &effects)
-        if replica.hasBackgroundWork { replica.work(at: now, into: &effects) }
+        if replica.hasBackgroundWork, node.adopted == nil || replica.isCommittingBackend {
+            replica.work(at: now, into: &effects)
+        }
         node.isBusy = replica.hasBackgroundWork
         carryOut(effects, of: node)
-        // With no commit in flight and no event in between: what the shipped node waits for before it installs.
-        if !replica.isCommittingBackend, let received = node.adopted {
+        // With no commit in flight, no job and no event in between: what the shipped node waits for before it installs.
+        if replica.isAtRest, let received = node.adopted {
             node.adopted = nil
             var effects = ReplicaEffects()
             let isWanted = replica.wants(received.metadata)
             if isWanted {
-                node.backend = received.backend
+                (node.backend, node.storeNumber) = (received.backend, received.number)
                 node.promises.stored = received.metadata.position.index
                 replica.install(received.metadata, from: received.from, state: received.state, backend: received.backend, reader: received.reader, at: now,
                                 wall: wall, into: &effects)
@@ -243,6 +253,14 @@ final class CrashCluster {
         }
         for commit in effects.backendCommits { node.storeJobs.append(.commit(commit, node.backend)) }
         if let index = effects.compactLog { node.logJobs.append(.compact(upTo: index)) }
+        node.logChores += effects.logChores
+        if effects.removesOlderStores { node.storeJobs.append(.removeStores(before: node.storeNumber)) }
+        if let job = effects.job { (node.applyJob, node.isBusy) = (job, true) }
+        if let job = effects.sideJob { (node.sideJob, node.isBusy) = (job, true) }
+        node.readLogForPeers()
+        for unread in effects.unreadAnswers {
+            do { node.answers[unread.token] = try unread.read() } catch { violated("answer", "\(error)") }
+        }
         for peer in effects.snapshots { sendSnapshot(from: node, to: peer) }
         for (token, answer) in effects.answers { node.answers[token] = answer }
         for grant in effects.grants {

@@ -89,7 +89,9 @@ struct CrashExamination {
         if cluster.nodes.count == 1, cluster.setup.founders.count == 1, last < cluster.acknowledged {
             broken("answered entry \(cluster.acknowledged.rawValue) and has entries up to \(last.rawValue)")
         }
-        for entry in restart.entries {
+        let entries: [Entry]
+        do { entries = try wholeLog(of: node.opened!) } catch { return broken("cannot read its log: \(error)") }
+        for entry in entries {
             guard let known = history.entry(entry.index) else {
                 broken("has an entry \(entry.index.rawValue) that was never written")
                 break
@@ -111,6 +113,15 @@ struct CrashExamination {
         if node.contacts == nil || restart.applied > .zero, restart.configuration != history[restart.applied].configuration {
             broken("has configuration \(restart.configuration) at entry \(restart.applied.rawValue), which makes \(history[restart.applied].configuration)")
         }
+    }
+
+    /// The applied entries from the files, and those behind them.
+    private func wholeLog(of opened: MemberFiles.Opened) throws(LogError) -> [Entry] {
+        let stored: StoredLog = opened.restart.stored
+        let applied: [Entry] = try opened.log.reader.entries(
+            from: stored.start.index.next, through: stored.last.index, maxBytes: 1 << 30)
+        precondition(applied.count == stored.start.index.distance(to: stored.last.index), "the log has a gap")
+        return applied + opened.restart.entries
     }
 
     /// The store is what the log makes of it, up to the applied entry: no more, no less, and its history too.

@@ -11,6 +11,7 @@ final class CrashNode {
     enum StoreJob {
         case commit(BackendCommit, any Backend)
         case removeFiles([String])
+        case removeStores(before: UInt64)
         case receive(SnapshotPiece, from: MemberID)
         case adopt(SnapshotMetadata, number: UInt64, any Backend, from: MemberID)
     }
@@ -57,6 +58,8 @@ final class CrashNode {
     private var log: WriteAheadLog?
     var backend: any Backend
     private(set) var opened: MemberFiles.Opened?
+    /// The store that the member runs on.
+    var storeNumber: UInt64 = 0
     private var lastStoreNumber: UInt64 = 0
     /// Why it stopped; nil while it may run.
     private(set) var failure: String?
@@ -68,6 +71,10 @@ final class CrashNode {
     var inbox: [ReplicaEvent] = []
     var isBusy = false
     var logJobs: [LogJob] = []
+    var logChores: [LogChore] = []
+    /// They run at the start of the next turn.
+    var applyJob: ApplyJob?
+    var sideJob: ApplyJob?
     var storeJobs: [StoreJob] = []
     private var intake: (assembly: SnapshotAssembly, number: UInt64, from: MemberID)?
     var adopted: (metadata: SnapshotMetadata, number: UInt64, backend: any Backend, state: ReplicaState, reader: any BackendReader, from: MemberID)?
@@ -94,7 +101,7 @@ final class CrashNode {
         self.opened = opened
         log = opened.log
         backend = opened.backend
-        lastStoreNumber = opened.storeNumber
+        (storeNumber, lastStoreNumber) = (opened.storeNumber, opened.storeNumber)
         checkedThrough = opened.state.applied.index
         failure = nil
         var options = setup.options
@@ -117,6 +124,8 @@ final class CrashNode {
         inbox = []
         isBusy = false
         logJobs = []
+        logChores = []
+        (applyJob, sideJob) = (nil, nil)
         storeJobs = []
         intake = nil
         adopted = nil
@@ -138,11 +147,22 @@ final class CrashNode {
         logJobs = []
         do throws(LogError) {
             if let ticket = try log.write(jobs) { inbox.append(.persisted(ticket)) }
-            let paths = try log.release(jobs)
+            var paths = try log.release(jobs)
+            for chore in exchange(&logChores, with: []) { paths += try log.perform(chore) }
+            if let index = log.takeCut() { replica?.logWasCut(through: index) }
             if !paths.isEmpty { storeJobs.append(.removeFiles(paths)) }
         } catch {
             refusesAfterFailure(log)
             stop("the log stopped: \(error)")
+        }
+    }
+
+    /// As `LogReadThread`, but at once. A read that fails has no entries.
+    func readLogForPeers() {
+        guard let log, let replica else { return }
+        for read in replica.takeLogReads() {
+            replica.finishLogRead(read, entries: (try? log.reader.entries(for: read)) ?? [])
+            isBusy = true
         }
     }
 
@@ -171,6 +191,8 @@ final class CrashNode {
             inbox.append(.backendCommitted(commit.token, backend.size))
         case .removeFiles(let paths):
             do { for path in paths { try disk.removeSegmentInSteps(path) } } catch { stop("the log stopped: \(error)") }
+        case .removeStores(let number):
+            do { try stores.removeStores(before: number) } catch { stop("the store stopped: \(error)") }
         case .receive(let piece, let sender): receive(piece, from: sender)
         case .adopt(let metadata, let number, let backend, let sender):
             do {

@@ -35,11 +35,13 @@ extension CrashEnumeration {
                 options.snapshotCount = 8
                 options.raft.keptEntries = 3
                 options.raft.keptBytesForPeers = 0
+                options.raft.maxStoredBytes = 0
                 log.segmentSizeBytes = 4 << 10
             case .snapshotInstall:
                 options.snapshotCount = 8
                 options.raft.keptEntries = 3
                 options.raft.keptBytesForPeers = 0
+                options.raft.maxStoredBytes = 0
                 log.segmentSizeBytes = 4 << 10
             }
             return CrashCluster.Setup(founders: founders, options: options, log: log)
