@@ -100,9 +100,6 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     /// A vote is told before it is on disk.
     case votesBeforeSync
 
-    #if PLANTED_FAULTS
-    // Faults that came after the release of this enum exist only in these builds: a new case would break a program's `switch`.
-
     /// The founders of a cluster wait for their timers, although a majority is connected.
     case foundersWaitForTimers
     /// An old segment is truncated while a power cut can still bring its name back.
@@ -130,6 +127,7 @@ public enum PlantedFault: String, CaseIterable, Sendable {
     /// A leader adds a voter, removes one, promotes a learner or admits a new voter without a new heartbeat.
     case addsOnOldContact, removesOnOldContact, promotesOnOldContact, admitsOnOldContact
 
+    #if PLANTED_FAULTS
     /// The one that the process plants. Set before the first member starts; the simulator has one thread a cluster and one fault a process.
     nonisolated(unsafe) public static var active: PlantedFault?
     #endif

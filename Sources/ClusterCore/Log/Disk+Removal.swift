@@ -6,9 +6,7 @@ extension Disk {
     /// Otherwise a power cut could keep the truncation and undo the removal, and recovery would refuse the log as damaged.
     /// - Throws: as after any failed sync, the node must stop.
     package func syncRemoval(ofSegment path: String) throws(DiskError) {
-        #if PlantedFaults
         if planted(.shrinksSegmentsThatMayReturn) { return }
-        #endif
         try syncDirectory(path.lastIndex(of: "/").map { String(path[..<$0]) } ?? ".")
     }
 }

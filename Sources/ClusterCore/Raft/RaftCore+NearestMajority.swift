@@ -27,12 +27,10 @@ extension RaftCore {
         guard now >= lead.askOthersAt else { return }
         lead.askOthersAt = .distantFuture
         guard let round = lead.rounds.last?.round else { return }
-        #if PlantedFaults
         if planted(.trustsSilentNearestVoters) {
             for place in lead.peers.indices where lead.peers[place].askedRound == round { lead.peers[place].ackedRound = round }
             return confirmReads(&effects)
         }
-        #endif
         for place in lead.peers.indices where lead.peers[place].isVoter && lead.peers[place].askedRound < round { sendHeartbeat(round, toPeerAt: place, &effects) }
     }
 }

@@ -118,18 +118,14 @@ extension RaftCore {
     /// two are a quorum, as with three voters. No clock is involved.
     package func readIndex(confirmedBy peer: MemberID) -> LogIndex? {
         guard hasCommittedInTerm else { return nil }
-        #if PlantedFaults
         if planted(.trustsAnyAskingFollower) { return commit }
-        #endif
         return Quorum.result(in: configuration) { $0 == id || $0 == peer } == .won ? commit : nil
     }
 
     /// Whether a quorum has answered a heartbeat that this leader sent within half an election timeout. Another leader
     /// is then unlikely, but possible. Never use it for a linearizable read or a renewal.
     package func wasRecentlyConfirmed(at now: Instant) -> Bool {
-        #if PlantedFaults
         if planted(.trustsOldConfirmations) { return hasCommittedInTerm }
-        #endif
         guard hasCommittedInTerm, lead.transfer == nil,
             let oldest = lead.timedRounds.first(where: { now - $0.sentAt < options.electionTimeout / 2 })
         else { return false }

@@ -170,10 +170,8 @@ extension RaftCore {
 
     mutating func sendAppends(_ now: Instant, _ effects: inout [RaftEffect]) {
         let heldUntil = holdCommitNotices(now)
-        #if PlantedFaults
         let formerDue = lead.noticesDue
         defer { if planted(.keepsDeadlineOfSentNotices) { lead.noticesDue = min(lead.noticesDue, formerDue) } }
-        #endif
         lead.noticesDue = .distantFuture
         for i in lead.peers.indices {
             let mustSend = lead.peers[i].mustSend

@@ -17,9 +17,7 @@ package struct FirstElection {
     /// - Returns: the time until the first campaign, once. Members wait in the order of their IDs, so that they do not split the votes.
     package mutating func connected(to peer: MemberID) -> TimeSpan? {
         if voters.contains(peer) { peers.insert(peer) }
-        #if PlantedFaults
         if planted(.foundersWaitForTimers) { return nil }
-        #endif
         guard !hasBegun, peers.count + 1 > voters.count / 2 else { return nil }
         hasBegun = true
         return heartbeat / 5 * Int64(voters.count { $0 < own })

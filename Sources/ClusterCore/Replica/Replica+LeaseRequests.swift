@@ -97,9 +97,7 @@ extension Replica {
         let known = changes.through < first.index ? 0 : Int(first.index.distance(to: changes.through)) + 1
         for entry in backlog.entries[known...] { changes.note(entry) }
         changes.through = last.index
-        #if PlantedFaults
         if planted(.renewalsOvertakeRevocations) { return true }
-        #endif
         return max(changes.ofAll, changes.ofLease[lease] ?? .zero) <= applied.index
     }
 

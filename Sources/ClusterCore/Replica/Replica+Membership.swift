@@ -260,7 +260,6 @@ extension Replica {
     /// Always false, unless a fault is planted.
     /// - Parameter request: nil for the admission of a new voter.
     private static func skipsProbe(of request: MembershipRequest?) -> Bool {
-        #if PlantedFaults
         switch request {
         case .add: planted(.addsOnOldContact)
         case .remove: planted(.removesOnOldContact)
@@ -268,9 +267,6 @@ extension Replica {
         case .update: false
         case nil: planted(.admitsOnOldContact)
         }
-        #else
-        false
-        #endif
     }
 
     /// etcd asks for 90 % of the leader's index alone; in a long log that may be far behind, and a dead learner counts as ready. A quiet one may

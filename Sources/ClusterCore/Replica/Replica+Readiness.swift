@@ -57,12 +57,8 @@ extension Replica {
 
     /// Always false, unless a fault is planted.
     private var hasPlantedReadiness: Bool {
-        #if PlantedFaults
         if isJoining { return planted(.joinerIsReadyAtOnce) }
         if applied.index < raft.lastIndex { return planted(.servesOldStateAfterRestart) }
         return applied.index > .zero && planted(.readyWithOwnLog)
-        #else
-        false
-        #endif
     }
 }

@@ -203,9 +203,7 @@ public final class Replica {
             if leadership.mustAskAgain { giveToConsensus(at: now, wall: wall, into: &effects) }
         } while (leadership.mustAskAgain || !raftEffects.isEmpty) && !isHalted
         guard !isHalted else { return }
-        #if PlantedFaults
         if planted(.heartbeatsWaitForJobs), jobs.running != nil { effects.messages = [] }
-        #endif
         if isRemoved { refuseEverything(into: &effects) }
         checkLeader(at: now, into: &effects)
         maintain(at: now, into: &effects)

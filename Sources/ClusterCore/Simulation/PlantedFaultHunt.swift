@@ -118,17 +118,14 @@ extension PlantedFault {
     }
 
     func canShow(with dials: Dials) -> Bool {
-        #if PLANTED_FAULTS
         // Of three voters, the leader and one follower are a quorum. With few kinds of fault, more are transfers.
         if self == .trustsAnyAskingFollower { return dials.nodes >= 5 && dials.faults.count <= 8 }
         if self == .joinerIsReadyAtOnce { return dials.faults.contains(.membership) && dials.users > 0 }
-        #endif
         return !isOfTheAccounts || dials.users > 0
     }
 
     /// The profile that the fault needs in order to show. nil: any.
     var profile: Profile? {
-        #if PLANTED_FAULTS
         switch self {
         case .foundersWaitForTimers: .clean
         case .heartbeatsWaitForJobs, .returnedEventsAreLost, .renewalsOvertakeRevocations: .heavy
@@ -138,9 +135,6 @@ extension PlantedFault {
         case .trustsOldConfirmations: .busy
         default: nil
         }
-        #else
-        nil
-        #endif
     }
 
     /// Shows when the power goes at the right call: crash enumeration looks at every one.
@@ -149,9 +143,7 @@ extension PlantedFault {
         case .reportsWritesBeforeSync, .releasesSegmentsBeforeStart, .leavesSegmentNameUnsynced, .leavesDirectoriesUnsynced, .ignoresFailedSync, .trustsRecoveredTail,
              .leavesTornTail, .writesAppliedIndexFirst, .removesSupersededStoreFirst, .installsSnapshotBeforeItsNameIsDurable, .startsOnStoreWithoutName, .votesBeforeSync:
             true
-        #if PLANTED_FAULTS
         case .shrinksSegmentsThatMayReturn: true
-        #endif
         default: false
         }
     }

@@ -132,9 +132,7 @@ public final class WatchHub {
                 watcher.next = min(watcher.next, position.revision)
             } else {
                 watcher.next = position.revision
-                #if PlantedFaults
                 if planted(.returnedEventsAreLost) { watcher.next = currentRevision }
-                #endif
                 addBehind(watcher)
                 wereLive.append(watcher)
             }
