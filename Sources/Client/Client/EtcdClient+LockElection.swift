@@ -22,7 +22,7 @@ public struct LeaderKey: Hashable, Sendable {
     }
 }
 
-// The Lock and Election services: the server waits, the lease is the caller's to keep alive (`keepLeaseAlive`). A call that is cancelled gives its turn up.
+// The Lock and Election services: the server waits, the lease is the caller's to keep alive (`renewLease`). A call that is cancelled gives its turn up.
 // `withLock` and `withLeadership` take care of the lease.
 extension EtcdClient {
     /// Waits until the lock is the lease's, without a time limit unless `options` has one. Without a lease the server grants one of a minute, which nobody keeps alive.

@@ -92,10 +92,6 @@ extension EtcdClient {
     @discardableResult
     public func renewLease(_ id: LeaseID) -> LeaseKeepAlive { keepLeaseAlive(id, until: .distantFuture, worksUnread: true) }
 
-    /// The same as `renewLease`, but the renewal also ends when nobody holds the result any more.
-    @available(*, deprecated, renamed: "renewLease", message: "the lease is lost without an error when the result is not held, which the compiler proposes")
-    public func keepLeaseAlive(_ id: LeaseID) -> LeaseKeepAlive { keepLeaseAlive(id, until: .distantFuture) }
-
     /// - Parameters:
     ///   - deadline: when the lease is lost unless renewed, as far as is known.
     ///   - worksUnread: also when nobody holds the result.

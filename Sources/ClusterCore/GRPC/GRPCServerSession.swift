@@ -211,9 +211,6 @@ public final class GRPCServerSession: HTTP2Session {
     /// Bytes of all responses that nghttp2 has not taken yet. Looks at every open stream.
     public var bufferedResponseBytes: Int { open.reduce(0) { $0 + $1.pointee.output.count } }
 
-    /// Bytes held of requests that are not complete. Looks at every open stream.
-    public var bufferedRequestBytes: Int { open.reduce(0) { $0 + $1.pointee.input.collectedBytes } }
-
     /// Asks for one `drained` call when the stream's buffered bytes are at most `bytes`. Not called when they already
     /// are; check `bufferedBytes` first.
     public func notifyWhenDrained(_ stream: StreamID, below bytes: Int) {

@@ -17,17 +17,13 @@ public struct LogOptions: Sendable {
     /// A segment is preallocated with this many bytes; a larger batch gets a larger segment. 64 MB as in etcd: small enough
     /// that compaction frees space soon, large enough that starting a new one is rare.
     public var segmentSizeBytes = 64 << 20
-    /// An operator's last resort: when the last batch of the last segment is unreadable and it does not look like a write
-    /// that a crash interrupted, cut it anyway. It may have been acknowledged, so a lone member may lose data by this.
-    public var cutsDamagedTail = false
     /// Entries that the store has too are dropped when the disk has less free space than this, or than a quarter of its
     /// size if that is less. 0: the log does not look at the free space.
     package var reserveBytes = 0
     /// Entries leave this much of a segment unused, so that a full disk can still take the record of a new start.
     var spareBytes: Int { reserveBytes > 0 ? 256 : 0 }
-    public init(segmentSizeBytes: Int = 64 << 20, cutsDamagedTail: Bool = false) {
+    public init(segmentSizeBytes: Int = 64 << 20) {
         self.segmentSizeBytes = segmentSizeBytes
-        self.cutsDamagedTail = cutsDamagedTail
     }
 }
 

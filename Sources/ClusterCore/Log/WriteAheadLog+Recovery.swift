@@ -511,7 +511,7 @@ private struct SegmentScan {
         if let later = laterBatch(than: result.batch + 1, from: offset + 8, seed: result.seed) {
             return .failure(damaged(offset, "\(detail), while batch \(later.batch) at offset \(later.offset) is intact"))
         }
-        guard isIncomplete(offset, header) || options.cutsDamagedTail else {
+        guard isIncomplete(offset, header) else {
             return .failure(damaged(offset, "\(detail), though nothing of the write is missing"))
         }
         var end = raw.count

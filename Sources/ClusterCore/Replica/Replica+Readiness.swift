@@ -26,9 +26,6 @@ extension Replica {
         return applied.index >= index
     }
 
-    @available(*, deprecated, message: "use !isReady")
-    public var mayBeBehindItself: Bool { !isReady }
-
     /// The member has not applied its own admission yet. It knows the cluster only from its contacts.
     package var isJoining: Bool { !contacts.isEmpty }
 

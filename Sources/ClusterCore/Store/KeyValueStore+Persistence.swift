@@ -15,10 +15,6 @@ public enum MetaKey {
     /// Of everything applied up to `consistentIndex` (`StateHash`), 8 bytes big-endian. Ours, not etcd's.
     public static let stateHash = Array("stateHash".utf8)
     public static let storageVersion = Array("storageVersion".utf8)
-
-    static func isLeftOutOfHash(_ key: UnsafeRawBufferPointer) -> Bool {
-        [consistentIndex, term, stateHash, storageVersion].contains { $0.withUnsafeBytes { compareBytes($0, key) == 0 } }
-    }
 }
 
 /// Names one `takeBatch`.

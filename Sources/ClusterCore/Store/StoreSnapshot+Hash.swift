@@ -149,20 +149,3 @@ extension StoreSnapshot {
         return crc.value
     }
 }
-
-/// CRC-32C over the backend's tables in the order of their names, each name, key and value, except the applied index and term. Differs between
-/// members that have compacted to different places, and lacks what is not committed yet.
-@available(*, deprecated, message: "StoreSnapshot.hashOfEverything(reader:) is equal on members that hold the same, and covers all that was applied")
-public func backendHash(_ reader: any BackendReader) throws(BackendError) -> UInt32 {
-    var crc = RunningChecksum()
-    for table in Table.allCases.sorted(by: { compareBytes(Array($0.name.utf8), Array($1.name.utf8)) < 0 }) {
-        crc.update(Array(table.name.utf8))
-        try reader.scan(table, from: []) { key, value in
-            if table == .meta && MetaKey.isLeftOutOfHash(key) { return true }
-            crc.update(key)
-            crc.update(value)
-            return true
-        }
-    }
-    return crc.value
-}

@@ -1,7 +1,5 @@
 import Base
 
-@available(*, deprecated, renamed: "Key") public typealias KeyBytes = Key
-
 /// The writes that this console allows.
 public enum WriteMode: Hashable, Codable, Sendable {
     case readWrite

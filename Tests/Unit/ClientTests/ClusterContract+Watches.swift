@@ -77,7 +77,7 @@ extension ContractCase {
             { client in
                 let lease = try await client.grantLease(ttlSeconds: 60).id
                 _ = try await client.keepLeaseAliveOnce(lease)
-                let renewal = try await client.keepLeaseAlive(lease).first { _ in true }
+                let renewal = try await client.renewLease(lease).first { _ in true }
                 #expect(renewal?.id == lease)
                 try await client.revokeLease(lease)
             },

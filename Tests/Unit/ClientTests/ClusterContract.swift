@@ -214,7 +214,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         ContractCase(name: "keepAlive") { client, prefix in
             let grant = try await client.grantLease(ttlSeconds: 2)
             try await client.put(prefix + "l", "x", lease: grant.id)
-            let keeper = client.keepLeaseAlive(grant.id)
+            let keeper = client.renewLease(grant.id)
             var renewals = 0
             let start = ContinuousClock.now
             for try await renewal in keeper {
@@ -225,7 +225,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
             #expect(renewals >= 4)
             #expect(try await client.get(prefix + "l") != nil)
             try await client.revokeLease(grant.id)
-            let error = await failure { for try await _ in client.keepLeaseAlive(grant.id) {} }
+            let error = await failure { for try await _ in client.renewLease(grant.id) {} }
             #expect(error as? EtcdError == .leaseExpired(grant.id))
         },
         ContractCase(name: "elections") { client, prefix in

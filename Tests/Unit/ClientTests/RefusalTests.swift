@@ -174,7 +174,7 @@ import Testing
                 #expect(renewal.ttlSeconds == 60)
             },
             { client in
-                let renewal = try await client.keepLeaseAlive(LeaseID(7)).first { _ in true }
+                let renewal = try await client.renewLease(LeaseID(7)).first { _ in true }
                 #expect(renewal?.ttlSeconds == 60)
             },
             { client in for try await _ in client.snapshot() {} },
@@ -206,7 +206,7 @@ import Testing
             #expect(await failure { try await client.get("who") } as? EtcdError == .service(refusal))
             var watch = client.watch(prefix: "").makeAsyncIterator()
             #expect(await failure { try await watch.next() } as? EtcdError == .service(refusal))
-            var renewals = client.keepLeaseAlive(LeaseID(7)).makeAsyncIterator()
+            var renewals = client.renewLease(LeaseID(7)).makeAsyncIterator()
             #expect(await failure { try await renewals.next() } as? EtcdError == .service(refusal))
         }
         await client.close()

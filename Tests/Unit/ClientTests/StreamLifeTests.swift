@@ -51,7 +51,7 @@ import Testing
 
     @Test func aStreamKeepsItsClient() async throws {
         try await check { try EtcdClient(configuration: quick($0)).watch(prefix: "") }
-        try await check { try EtcdClient(configuration: quick($0)).keepLeaseAlive(LeaseID(7)) }
+        try await check { try EtcdClient(configuration: quick($0)).renewLease(LeaseID(7)) }
         try await check { try EtcdClient(configuration: quick($0)).observe(election: Array("e".utf8)) }
         try await check { try EtcdClient(configuration: quick($0)).snapshot() }
         try await check { try EtcdClient(configuration: quick($0)).observe($0) }

@@ -326,7 +326,7 @@ import Testing
         try await within {
             var renewals = 0
             let error = await failure {
-                for try await renewal in client.keepLeaseAlive(LeaseID(77)) {
+                for try await renewal in client.renewLease(LeaseID(77)) {
                     #expect(renewal.id == LeaseID(77) && renewal.ttlSeconds == 1)
                     renewals += 1
                 }
@@ -370,12 +370,6 @@ import Testing
         try await isOver()
         for try await _ in client.renewLease(LeaseID(7)) { break }
         try await isOver()
-        // Programs end the call of earlier versions by letting go of its result.
-        var held: LeaseKeepAlive? = client.keepLeaseAlive(LeaseID(7))
-        try await isRunning()
-        #expect(held != nil)
-        held = nil
-        try await isOver()
         await client.close()
         try await server.stop()
     }
@@ -394,7 +388,7 @@ import Testing
         let client = try EtcdClient(configuration: quick(server.endpoint))
         try await within {
             var renewals = 0
-            for try await _ in client.keepLeaseAlive(LeaseID(5)) {
+            for try await _ in client.renewLease(LeaseID(5)) {
                 renewals += 1
                 if renewals == 3 { break }
             }

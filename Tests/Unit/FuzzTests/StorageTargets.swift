@@ -21,7 +21,6 @@ private enum LogImage {
     private static let directory = "/log"
     /// The checksums are made right first: else no fuzzer gets past the first record. The damage is then that of a program, not of a disk.
     private static let repairsChecksums: UInt8 = 1
-    private static let cutsTail: UInt8 = 2
     private static let hasTwoSegments: UInt8 = 4
     /// The first segment is named 0.
     private static let startsAtZero: UInt8 = 8
@@ -40,7 +39,7 @@ private enum LogImage {
                     let bytes = try file.read(at: 0, count: Int(file.size))
                     return Array(bytes[..<((bytes.lastIndex { $0 != 0 } ?? 0) + 1)])
                 }
-                if files.count == 1 { return [[0] + files[0], [repairsChecksums] + files[0], [repairsChecksums | cutsTail] + files[0]] }
+                if files.count == 1 { return [[0] + files[0], [repairsChecksums] + files[0]] }
                 let last = files.suffix(2)
                 let body = piece(last.first!) + last.last!
                 return [[hasTwoSegments] + body, [hasTwoSegments | repairsChecksums] + body]
@@ -106,8 +105,7 @@ private enum LogImage {
         } catch {
             preconditionFailure("\(error)")
         }
-        var options = LogImage.options
-        options.cutsDamagedTail = flags & cutsTail != 0
+        let options = LogImage.options
         do {
             let (log, recovered) = try WriteAheadLog.open(directory: directory, disk: disk, identity: identity, options: options)
             check(recovered)

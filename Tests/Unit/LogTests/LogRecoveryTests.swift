@@ -179,16 +179,13 @@ extension [UInt8] {
         }
     }
 
-    @Test func damagedTailIsCutOnlyOnDemand() throws {
+    @Test func damagedTailIsNotCut() throws {
         let log = try TwoBatches(lastBatch: TornTails.lastBatch)
         var bytes = log.disk.bytes(of: segmentPath(1))!
         bytes[log.end - 50] ^= 4
         let disk = log.disk(with: bytes)
         let error = #expect(throws: LogError.self) { try reopen(disk) }
         #expect("\(error!)".contains("nothing of the write is missing"))
-        let recovered = try reopen(disk, cutsDamagedTail: true).recovered
-        #expect(log.first.difference(from: recovered, compacted: .zero) == nil)
-        #expect(recovered.repair != nil)
     }
 
     @Test func damageInASealedSegmentIsNeverCut() throws {
@@ -198,7 +195,7 @@ extension [UInt8] {
         var bytes = disk.bytes(of: segmentPath(1))!
         for i in bytes.firstEnd - 700..<bytes.count { bytes[i] = 0 }
         disk.setBytes(of: segmentPath(1), bytes)
-        let error = #expect(throws: LogError.self) { try reopen(disk, cutsDamagedTail: true) }
+        let error = #expect(throws: LogError.self) { try reopen(disk) }
         guard case .damaged(segmentPath(1), _, _)? = error else {
             Issue.record("\(String(describing: error))")
             return

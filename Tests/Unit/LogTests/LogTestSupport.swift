@@ -31,9 +31,9 @@ func create(_ disk: MemoryDisk, segmentSize: Int = 16384) throws -> WriteAheadLo
     try WriteAheadLog.create(directory: directory, disk: disk, identity: here, options: LogOptions(segmentSizeBytes: segmentSize))
 }
 
-func reopen(_ disk: MemoryDisk, segmentSize: Int = 16384, cutsDamagedTail: Bool = false) throws -> (log: WriteAheadLog, recovered: RecoveredLog) {
+func reopen(_ disk: MemoryDisk, segmentSize: Int = 16384) throws -> (log: WriteAheadLog, recovered: RecoveredLog) {
     try WriteAheadLog.open(directory: directory, disk: disk, identity: here,
-                           options: LogOptions(segmentSizeBytes: segmentSize, cutsDamagedTail: cutsDamagedTail))
+                           options: LogOptions(segmentSizeBytes: segmentSize))
 }
 
 extension WriteAheadLog {

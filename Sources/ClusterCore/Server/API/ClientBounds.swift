@@ -22,15 +22,9 @@ public struct ClientBounds: Sendable {
     public var maxPartialRequestBytes = 64 << 20
     /// The large requests of all connections that have their window, unless the memory budget allows less.
     public var maxTotalPartialRequestBytes = 512 << 20
-    @available(*, deprecated, message: "It has no effect. A connection's share follows the memory budget.")
-    public var fairPartialRequestBytes = 2 << 20
     /// Time in which a request must arrive once it has begun. A stream may also stand still for this long while half of
     /// the memory that it uses is taken. Coarse.
     public var stuckTimeout: TimeSpan = .seconds(300)
-    @available(*, deprecated, message: "It has no effect. See stuckTimeout and stalledTimeout.")
-    public var stuckAnswerBytes = 1 << 20
-    @available(*, deprecated, message: "It has no effect. See stuckTimeout and stalledTimeout.")
-    public var leastTakenBytes = 64 << 10
     /// A stream that moves no byte for this long is reset, if others wait for its memory.
     public var stalledTimeout: TimeSpan = .seconds(5)
     /// Time that a connection has to take the rest when it is closed.

@@ -122,12 +122,3 @@ final class SnapshotFile: BoltSource {
         }
     }
 }
-
-/// Checks a snapshot that arrives in pieces: its last 32 bytes have to be the SHA-256 of the others.
-public struct SnapshotHash {
-    private var digest = SnapshotDigest()
-    public init() {}
-
-    public mutating func update(_ bytes: [UInt8]) { digest.update(bytes) }
-    public var endsWithItsHash: Bool { digest.isValid }
-}

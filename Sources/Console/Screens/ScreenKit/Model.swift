@@ -30,11 +30,6 @@ public struct Model: Sendable {
         console.members.show(world.cluster.members.map(\.id))
     }
 
-    /// Seconds to add to UTC for the clock on the screen. Setting it fixes the offset for all times.
-    public var timeZoneOffsetSeconds: Int {
-        get { timeZone.offsetSeconds(at: now) }
-        set { timeZone = ZoneRules(offsetSeconds: newValue) }
-    }
     package var timeZone: ZoneRules {
         get { world.timeZone }
         set { world.timeZone = newValue }

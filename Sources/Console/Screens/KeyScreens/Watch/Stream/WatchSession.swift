@@ -109,7 +109,6 @@ package struct WatchSession: Sendable {
     var hasNoKeys: Bool { emptyAt.map { !hasGap && lastEventRevision <= $0 } ?? false }
     /// The last event of a replay that lacks its end. Only a watch of all keys knows that more must come.
     var unfinishedReplay: Revision? { target == .prefix(Key([])) && lastEventRevision < past ? lastEventRevision : nil }
-    package var hasEvents: Bool { !list.lines.isEmpty || !busy.panel.rows.isEmpty }
 
     // MARK: Receiving
 
