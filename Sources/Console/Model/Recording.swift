@@ -20,8 +20,7 @@ public struct RecordingHeader: Hashable, Codable, Sendable {
 
     public init(program: String, start: Moment, cluster: ClusterState, logs: [String]? = nil) {
         format = RecordingHeader.formatName
-        // Earlier versions of the program still open what a console records, unless it has other clients.
-        version = logs == nil ? 1 : RecordingHeader.newestVersion
+        version = RecordingHeader.newestVersion
         self.logs = logs
         self.program = program
         self.start = start
@@ -45,9 +44,6 @@ public struct RecordedEvent: Sendable {
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
         case clients, measured, timings, frames, time
-
-        /// The kinds that a console records and that earlier versions do not know.
-        static let added = [Kind.timings, .frames, .time]
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -82,7 +78,9 @@ extension RecordedEvent: Codable {
     public init(from decoder: any Decoder) throws {
         let line = try decoder.container(keyedBy: Kind.self)
         at = Moment(milliseconds: try line.decode(Int64.self, forKey: .t)).bounded
-        guard let kind = Kind.added.first(where: line.contains) ?? line.allKeys.first(where: { $0 != .t }) else {
+        // Up to 1.1.0, some lines have an empty `events` beside their kind.
+        let kinds: [Kind] = line.allKeys.filter { $0 != .t }
+        guard let kind = kinds.first(where: { $0 != .events }) ?? kinds.first else {
             event = .cluster(ClusterState(name: "", kind: .attached))
             throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no known kind"))
         }
@@ -142,8 +140,6 @@ extension RecordedEvent: Codable {
         case .time(let time): try line.encode(time, forKey: kind)
         default: break
         }
-        // Earlier versions refuse a line without a kind that they know.
-        if Kind.added.contains(kind) { try line.encode([ClusterEvent](), forKey: .events) }
     }
 }
 

@@ -32,11 +32,14 @@ import Testing
         (time.omittedFlights, time.dropped) = (3, Self.frame.messages)
         for event in [DataEvent.frames([Self.frame]), .time(time)] {
             let line = try JSONEncoder().encode(RecordedEvent(at: Moment(milliseconds: 1), event: event))
-            #expect(String(decoding: line, as: UTF8.self).contains(#""events":[]"#), "earlier versions need a kind")
-            switch try JSONDecoder().decode(RecordedEvent.self, from: line).event {
-            case .frames(let frames): #expect(frames == [Self.frame])
-            case .time(let read): #expect(read == time)
-            case let other: Issue.record("\(other)")
+            #expect(!String(decoding: line, as: UTF8.self).contains(#""events""#))
+            // 1.1.0 added an empty list of events.
+            for stored in [line, line.dropLast() + #","events":[]}"#.utf8] {
+                switch try JSONDecoder().decode(RecordedEvent.self, from: stored).event {
+                case .frames(let frames): #expect(frames == [Self.frame])
+                case .time(let read): #expect(read == time)
+                case let other: Issue.record("\(other)")
+                }
             }
         }
     }
