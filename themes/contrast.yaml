@@ -50,10 +50,6 @@ slots:
   jsonPunctuation: grey
   series1: cyan
   series2: grey
-  logApplied: cyan
-  logCommitted: white
-  logReceived: grey
-  logMissing: "#4d4d4d"
 
 gradients:
   load: [cyan, white]

@@ -57,10 +57,6 @@ slots:
   jsonPunctuation: grey
   series1: blue
   series2: grey
-  logApplied: deep
-  logCommitted: frost
-  logReceived: grey
-  logMissing: fog
 
 gradients:
   load: [deep, frost, bright]

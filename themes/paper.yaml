@@ -58,10 +58,6 @@ slots:
   jsonPunctuation: pencil
   series1: blue
   series2: ink2
-  logApplied: blue
-  logCommitted: "#7fb2d8"
-  logReceived: pencil
-  logMissing: "#ddd5be"
 
 gradients:
   load: ["#93bfdf", blue, "#0f3f66"]

@@ -11,7 +11,6 @@ palette:
   bar: "#1b2430"
   line: "#3a4452"
   ash: "#767f8e"
-  steel: "#7b8595"
   slate: "#7d93ab"
   fog: "#8a94a3"
   mist: "#a2abb9"
@@ -19,7 +18,6 @@ palette:
   white: "#f0f4f9"
   sky: "#5fb3e4"
   sea: "#4f9fd0"
-  ice: "#8fd0f2"
   moss: "#83c092"
   sand: "#e3b65f"
   brass: "#f2cf63"
@@ -65,10 +63,6 @@ slots:
   jsonPunctuation: fog
   series1: sea
   series2: slate
-  logApplied: sea
-  logCommitted: ice
-  logReceived: steel
-  logMissing: line
 
 gradients:
   load: ["#2f6f99", sky, "#bfe3f7"]

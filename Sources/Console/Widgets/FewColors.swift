@@ -49,7 +49,7 @@ extension Theme {
 
     private static func isFaint(_ color: Color) -> Bool {
         switch color.kind {
-        case .slot(let slot): [.faint, .border, .logMissing].contains(slot)
+        case .slot(let slot): [.faint, .border].contains(slot)
         case .gradient(let gradient, let step): gradient == .age && step >= 50
         case .terminalDefault, .rgb: false
         }
@@ -69,13 +69,13 @@ extension Theme {
 
     private static func inks(of slot: Slot) -> [UInt8] {
         switch slot {
-        case .accent, .focus, .key, .match, .learner, .jsonKey, .series1, .logApplied, .logCommitted: Inks.calm
+        case .accent, .focus, .key, .match, .learner, .jsonKey, .series1: Inks.calm
         case .ok, .follower, .add, .jsonString: Inks.good
         case .warn, .leader, .change, .jsonNumber: Inks.caution
         case .bad, .down, .delete: Inks.alarm
         case .candidate, .jsonLiteral: [Ansi.magenta]
         case .background, .text, .dim, .faint, .border, .title, .select, .selectText, .mark, .overlay, .header, .headerAttached, .headerAsk,
-            .headerReadOnly, .headerText, .jsonPunctuation, .series2, .logReceived, .logMissing:
+            .headerReadOnly, .headerText, .jsonPunctuation, .series2:
             []
         }
     }
@@ -84,7 +84,7 @@ extension Theme {
     private static func isChart(_ color: Color) -> Bool {
         switch color.kind {
         case .gradient: true
-        case .slot(let slot): [.series1, .series2, .logApplied, .logCommitted, .logReceived, .logMissing].contains(slot)
+        case .slot(let slot): [.series1, .series2].contains(slot)
         case .terminalDefault, .rgb: false
         }
     }

@@ -41,7 +41,7 @@ extension Theme {
     /// Lines, and the cells of heat maps, may be closer to their background than text.
     private static func isText(_ color: Color) -> Bool {
         switch color.kind {
-        case .slot(let slot): slot != .border && slot != .logMissing
+        case .slot(let slot): slot != .border
         case .gradient(let gradient, _): gradient != .load && gradient != .heat
         case .terminalDefault, .rgb: true
         }

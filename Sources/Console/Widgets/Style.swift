@@ -42,8 +42,6 @@ public enum Slot: UInt8, CaseIterable, Hashable, Sendable {
     case jsonKey, jsonString, jsonNumber, jsonLiteral, jsonPunctuation
     /// Measured curves, and a second one beside them.
     case series1, series2
-    /// Not drawn any more. Theme files of earlier versions have them.
-    case logApplied, logCommitted, logReceived, logMissing
 
     /// The name used in theme files: the case's name.
     public var name: String { String(describing: self) }

@@ -35,7 +35,9 @@ extension Theme {
         }
         let fallback = Theme.standard(base)
         var table = fallback.slots
-        for (key, value) in slots.sorted(by: { $0.key < $1.key }) {
+        // The themes of 1.1.0, which users copy, have these slots. Nothing is drawn with them.
+        let ignored: Set<String> = ["logApplied", "logCommitted", "logReceived", "logMissing"]
+        for (key, value) in slots.sorted(by: { $0.key < $1.key }) where !ignored.contains(key) {
             guard let slot = Slot.allCases.first(where: { $0.name == key }) else {
                 problems.append("slots.\(key): no such slot; known: \(Slot.allCases.map(\.name).joined(separator: " "))")
                 continue
@@ -160,11 +162,8 @@ extension Theme {
         case .jsonKey: (0x7fb7e0, 0x1f6fb2)
         case .jsonString: (0x9ccb97, 0x2f7f43)
         case .jsonPunctuation: (0x8a94a3, 0x6b747e)
-        case .series1, .logApplied: (0x4f9fd0, 0x3d86c2)
+        case .series1: (0x4f9fd0, 0x3d86c2)
         case .series2: (0x7d93ab, 0x6c7f93)
-        case .logCommitted: (0x8fd0f2, 0x8fbfe6)
-        case .logReceived: (0x7b8595, 0xa9b1ba)
-        case .logMissing: (0x3a4452, 0xdfe3e7)
         }
     }
 

@@ -29,7 +29,7 @@ private final class CellRecorder: CellSink {
     ]
     /// All but lines and the cells of heat maps, which are not text.
     private static let inks: [Color] = {
-        let slots = Slot.allCases.filter { !(pages + [.border, .logMissing]).contains($0) }
+        let slots = Slot.allCases.filter { !(pages + [.border]).contains($0) }
         var inks: [Color] = slots.map(Color.slot) + [.terminalDefault]
         for gradient in [Gradient.latency, .lag, .age] { inks += [0, 25, 50, 75, 100].map { .gradient(gradient, $0) } }
         return inks

@@ -216,6 +216,12 @@ import Testing
         }
     }
 
+    @Test func aCopyOfAThemeOfTheLastReleaseLoads() throws {
+        let slots = ["logApplied": "#111", "logCommitted": "#222", "logReceived": "#333", "logMissing": "#444"]
+        let theme = try Theme(name: "copy", palette: [:], slots: slots.merging(["text": "#555"]) { old, _ in old })
+        #expect(theme.resolve(.text) == RGB(0x55, 0x55, 0x55))
+    }
+
     @Test func missingSlotsComeFromTheBase() throws {
         let theme = try Theme(name: "half", base: .light, palette: ["ink": "#123456"], slots: ["text": "ink", "background": "default"])
         #expect(theme.resolve(.text) == RGB(0x12, 0x34, 0x56))
@@ -237,7 +243,7 @@ import Testing
             for slot in Slot.allCases {
                 // Text-like slots must stand off the page: a difference in Oklab lightness.
                 switch slot {
-                case .background, .overlay, .header, .headerAttached, .headerAsk, .headerReadOnly, .select, .mark, .border, .logMissing: continue
+                case .background, .overlay, .header, .headerAttached, .headerAsk, .headerReadOnly, .select, .mark, .border: continue
                 default:
                     let difference = abs(Oklab(theme.resolve(slot)!).l - Oklab(background).l)
                     #expect(difference > 0.2, "\(name): \(slot.name) is too close to the background")
@@ -253,8 +259,8 @@ import Testing
     func fewColoursAreCalmAndReadable(name: String, depth: ColorDepth) throws {
         let theme = try ThemeFile.read(name)
         func ink(_ slot: Slot) -> TerminalColor { theme.concrete(.ink(slot), depth: depth).foreground }
-        let quiet: [Slot] = [.text, .dim, .faint, .border, .title, .headerText, .jsonPunctuation, .logReceived, .logMissing,
-                             .accent, .key, .focus, .series1, .logApplied, .logCommitted]
+        let quiet: [Slot] = [.text, .dim, .faint, .border, .title, .headerText, .jsonPunctuation,
+                             .accent, .key, .focus, .series1]
         for quiet in quiet {
             for alarm in [Slot.bad, .warn, .down, .delete] { #expect(ink(quiet) != ink(alarm), "\(quiet.name) looks like \(alarm.name)") }
         }
