@@ -158,9 +158,7 @@ let engine = [
             "Auth", "Base", "Log", "Platform", "Raft", "Replica", "Store", "Algorithms", "ArgumentParser",
             "DequeModule", "HeapModule",
         ], settings: shipped + plantedFaults),
-    module(
-        "ClusterCore/QuarterdeckCluster",
-        ["Base", "LMDBBackend", "Log", "PosixDisk", "Raft", "Replica", "Server", "Store"]),
+    module("ClusterCore/QuarterdeckCluster", ["Base", "Raft", "Replica", "Server"]),
     module("ClusterCore/ClusterCore", ["QuarterdeckCluster"]),
 ]
 
@@ -171,7 +169,7 @@ let client = [
             "Base", "Crypto", "GRPC", "TLS", "Wire", "CoreMetrics", "Logging", "NIOConcurrencyHelpers", "NIOCore",
             "NIOPosix", "NIOTLS", "ServiceLifecycle", "Tracing",
         ], exclude: ["DESIGN.md"], settings: shipped + serviceSupport),
-    module("Client/QuarterdeckClient", ["Base", "Client"]),
+    module("Client/QuarterdeckClient", ["Client"]),
 ]
 
 let console = [
@@ -270,7 +268,10 @@ let console = [
         ]),
     module(
         "Console/Tools/Ctl",
-        ["Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System", "Transfer"]),
+        [
+            "Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System", "Transfer",
+            "Wire",
+        ]),
     module(
         "Console/Session",
         [
@@ -441,8 +442,8 @@ let suites = [
     tests(
         "ServiceSupportTests",
         [
-            "Client", "ClusterCore", "GRPC", "QuarterdeckClient", "TestServers", "CoreMetrics", "InMemoryTracing",
-            "MetricsTestKit", "NIOConcurrencyHelpers", "ServiceLifecycle", "Tracing",
+            "Client", "ClusterCore", "GRPC", "QuarterdeckClient", "TestServers", "Wire", "CoreMetrics",
+            "InMemoryTracing", "MetricsTestKit", "NIOConcurrencyHelpers", "ServiceLifecycle", "Tracing",
         ], settings: serviceSupport),
     tests(
         "SessionTests",

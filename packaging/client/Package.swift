@@ -5,7 +5,7 @@ import PackageDescription
 /// their modules have names that no program uses for its own.
 
 /// The sources name their modules as the large package does.
-let names: [SwiftSetting] = [.unsafeFlags(["-module-alias", "Base=QuarterdeckBase"]), .define("CLIENT_PACKAGE")]
+let names: [SwiftSetting] = [.unsafeFlags(["-module-alias", "Base=QuarterdeckBase"])]
 
 let nio: [Target.Dependency] = [
     .product(name: "NIOCore", package: "swift-nio"),

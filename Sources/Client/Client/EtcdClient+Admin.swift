@@ -122,8 +122,9 @@ public struct KeyValueHash: Hashable, Sendable {
 
 extension EtcdClient {
     /// Any unary call with the messages of the Wire module.
-    public func call<Response: ProtobufMessage>(_ method: MethodID, _ request: some ProtobufMessage, _: Response.Type,
-                                                      _ options: CallOptions = CallOptions()) async throws -> Response {
+    package func call<Response: ProtobufMessage>(
+        _ method: MethodID, _ request: some ProtobufMessage, _: Response.Type, _ options: CallOptions = CallOptions()
+    ) async throws -> Response {
         try core.configuration.keyGuard?.check(message: request)
         let answer = try await unary(method, request.encoded(), options: options)
         do {

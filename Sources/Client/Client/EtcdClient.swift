@@ -51,7 +51,9 @@ public final class EtcdClient: Sendable {
     // MARK: Calls
 
     /// One call with its encoded request, returning the encoded response. For methods that have no function here.
-    public func unary(_ method: MethodID, _ request: [UInt8], options: CallOptions = CallOptions()) async throws -> [UInt8] {
+    package func unary(
+        _ method: MethodID, _ request: [UInt8], options: CallOptions = CallOptions()
+    ) async throws -> [UInt8] {
         let call = UnaryCall(core: core, method, request, options)
         #if SERVICE_SUPPORT
         if let tracer = core.tracer {

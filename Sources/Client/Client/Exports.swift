@@ -14,7 +14,3 @@
 @_exported import struct Base.ServiceError
 @_exported import struct Base.Term
 @_exported import struct Base.TimeSpan
-// Programs of earlier versions may use it. The package in packaging/client is new, and does without.
-#if !CLIENT_PACKAGE
-@_exported import QuarterdeckWire
-#endif

@@ -1,3 +1,2 @@
 /// The etcd client as one import, with the values that its calls take and give.
-@_exported import Base
 @_exported import Client

@@ -2,8 +2,6 @@ import Base
 
 /// A reader puts its `LedgerQuery` into a field of etcd's `StatusRequest`, and the node answers with only a
 /// `LedgerReport` in the same field. Both are JSON. etcd and earlier nodes skip the field and answer with their status.
-///
-/// A method of its own would add a case to the public `MethodID`, and so break programs that switch over it.
 package enum LedgerField {
     private static let number: UInt32 = 1_000
 

@@ -1,9 +1,26 @@
-/// The cluster engine as one import: nodes, an embedded cluster, and the cores below them.
-@_exported import Base
-@_exported import LMDBBackend
-@_exported import Log
-@_exported import PosixDisk
-@_exported import Raft
-@_exported import Replica
-@_exported import Server
-@_exported import Store
+// The engine as one import: the embedded cluster, its configuration, its faults, and the values that they need.
+@_exported import struct Base.ClusterID
+@_exported import struct Base.LogIndex
+@_exported import struct Base.MemberID
+@_exported import struct Base.Revision
+@_exported import struct Base.ServiceError
+@_exported import struct Base.Term
+@_exported import struct Base.TimeSpan
+@_exported import struct Raft.RaftOptions
+@_exported import struct Raft.RaftStatus
+@_exported import enum Raft.Role
+@_exported import struct Replica.ReplicaOptions
+@_exported import struct Replica.ReplicaStatus
+@_exported import enum Server.AutoCompaction
+@_exported import struct Server.ClockTreatment
+@_exported import struct Server.DiskTreatment
+@_exported import class Server.EmbeddedCluster
+@_exported import struct Server.FaultPlan
+@_exported import struct Server.LinkTreatment
+@_exported import class Server.Node
+@_exported import struct Server.NodeConfiguration
+@_exported import struct Server.NodeEnvironment
+@_exported import enum Server.NodeError
+@_exported import struct Server.NodeTLS
+@_exported import struct Server.NodeURL
+@_exported import func Server.withCluster

@@ -1,6 +1,7 @@
 import Client
 import Foundation
 import QuarterdeckTestSupport
+import QuarterdeckWire
 import Testing
 
 import class Server.EmbeddedCluster

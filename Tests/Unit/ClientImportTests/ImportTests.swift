@@ -10,8 +10,6 @@ import Testing
         let lease: LeaseID = .none
         #expect(PutCommand(Array("k".utf8), [], lease: lease).lease.rawValue == 0)
         #expect(EtcdError.service(.leaseNotFound).isService(ServiceError.leaseNotFound))
-        let method = MethodID.range
-        #expect(method.name == "Range" && PBRangeRequest().encoded().isEmpty)
     }
 
     @Test func textIsAKeyAndAValue() {

@@ -6,6 +6,7 @@ import MetricsTestKit
 import NIOConcurrencyHelpers
 import QuarterdeckGRPC
 import QuarterdeckTestSupport
+import QuarterdeckWire
 import ServiceLifecycle
 import Testing
 import Tracing

@@ -4,6 +4,7 @@ import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSystem
+import QuarterdeckWire
 
 /// A command's way to the cluster, and to its reader.
 struct Session: Sendable {

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 /// `auth`, `user` and `role`.
 enum AccessCommands {

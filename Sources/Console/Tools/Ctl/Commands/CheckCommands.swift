@@ -3,6 +3,7 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import QuarterdeckWire
 import Synchronization
 
 /// `check perf` and `check datascale`: loads as etcdctl makes them, with its verdicts.

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 /// `lock` and `elect`: held until ^C, the end of a command, or the loss of the lease.
 enum ConcurrencyCommands {

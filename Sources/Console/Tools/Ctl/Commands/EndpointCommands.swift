@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 enum EndpointCommands {
     static let clusterFlag = Flag("cluster", "use all endpoints from the cluster member list")

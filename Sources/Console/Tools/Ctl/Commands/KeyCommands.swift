@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 /// `get`, `put` and `del`: what their words ask for. `txn` reads the same words from its lines.
 enum KeyCommands {

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 enum LeaseCommands {
     static let command = Command(use: "lease <subcommand>", short: "Lease related commands", subcommands: [grant, revoke, timeToLive, list, keepAlive])

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 /// `alarm`, `compaction`, `defrag`, `move-leader` and `downgrade`.
 enum MaintenanceCommands {

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckPlatform
+import QuarterdeckWire
 
 enum MemberCommands {
     static let command = Command(use: "member <subcommand>", short: "Membership related commands", subcommands: [add, remove, update, listing, promote])

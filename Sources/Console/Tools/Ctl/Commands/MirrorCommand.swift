@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckWire
 import Synchronization
 
 /// `make-mirror`: copies all keys to another cluster, and then every change, for as long as it runs.

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckWire
 
 /// Writes for `make-mirror`, and stops if the destination has lost earlier writes.
 ///

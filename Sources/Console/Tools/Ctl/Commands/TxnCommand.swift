@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckPlatform
+import QuarterdeckWire
 
 /// `txn`: comparisons, requests for when they hold, and requests for when they do not, as lines, with an empty one behind each part.
 enum TxnCommand {

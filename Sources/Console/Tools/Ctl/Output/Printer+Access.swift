@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 extension Printer {
     func print(_ answer: PBAuthRoleGetResponse, role: String) throws(Failure) {

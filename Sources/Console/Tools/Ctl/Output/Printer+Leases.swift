@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckPlatform
+import QuarterdeckWire
 
 // etcdctl's JSON of leases has the header's fields among its own, and its protobuf is the header alone: that is how its client's types are embedded.
 extension Printer {

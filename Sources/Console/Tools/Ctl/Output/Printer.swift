@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckWire
 
 /// The form of answers: `--write-out`.
 enum Format: String, Sendable {
