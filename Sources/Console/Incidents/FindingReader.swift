@@ -142,7 +142,7 @@ struct FindingReader {
             return finding(.cutOff, "ran, and the others worked without it" + (verdict.report.map { " (\($0))" } ?? ""))
         }
         // Figures are also old after the recorder itself was paused.
-        guard member.isUnreachable || verdict.standing == .paused else { return nil }
+        guard member.isSilent || verdict.standing == .paused else { return nil }
         var silence: Finding? =
             switch verdict.standing {
             case .down, .hung, .paused: finding(.silent, "answered neither the recorder nor its peers")
@@ -162,7 +162,7 @@ struct FindingReader {
     private mutating func compare(_ state: ClusterState, with before: ClusterState, at now: Moment) {
         for (member, old) in zip(state.members, before.members) where member.id == old.id {
             // It refused the recorder's connections, and its peers have shown since then that it ran all the time.
-            guard old.presence.state == .down, member.isUnreachable, let since = old.presence.since,
+            guard old.presence.state == .down, member.isSilent, let since = old.presence.since,
                 member.presence.since == since
             else { continue }
             retracted.formUnion(

@@ -126,10 +126,10 @@ public struct MemberState: Hashable, Codable, Sendable {
 
     /// Its last probe has succeeded, or this console runs it. Its figures are current then.
     public var isUp: Bool { presence.state == .answers || presence.state == .cutOff || presence.state == .paused }
-    public var isUnreachable: Bool { presence.state == .unknown }
+    public var isSilent: Bool { presence.state == .unknown }
     /// By this console.
     package var isPaused: Bool { presence.state == .paused }
-    package var isIsolated: Bool { presence.state == .cutOff }
+    package var isCutOff: Bool { presence.state == .cutOff }
     /// A member that was added and never ran has not published any client URLs.
     public var hasStarted: Bool { clientURLs != [] }
 }

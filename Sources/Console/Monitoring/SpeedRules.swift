@@ -32,7 +32,7 @@ struct SpeedRules {
 
     init(_ history: ClusterHistory, _ thresholds: Thresholds, at now: Moment) {
         (self.history, self.thresholds, self.now) = (history, thresholds, now)
-        members = history.cluster.members.filter { $0.presence == .up }
+        members = history.cluster.members.filter { $0.presence == .answers }
         evidence = CauseEvidence(history, at: now)
         let known: [Alert] = history.cluster.metricAlerts ?? []
         percent = known.contains { $0.rule.isAboutSpeed && $0.isRecurring != true } ? 80 : 100

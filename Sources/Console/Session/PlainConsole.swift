@@ -88,7 +88,7 @@ package struct PlainConsole {
             case .unreachable: "works"
             case .unknown: "not known"
             }
-            return "\(member.name) \(member.endpoint) \(state)" + (member.isUnreachable ? ", not reachable from here" : "")
+            return "\(member.name) \(member.endpoint) \(state)" + (member.isSilent ? ", not reachable from here" : "")
         }
         let leader = switch verdict.leadership {
         case .member(let id): "leader \(verdict[id]?.name ?? "") term \(cluster.members.first { $0.id == id }?.term ?? 0)"

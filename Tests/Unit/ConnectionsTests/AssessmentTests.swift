@@ -20,7 +20,7 @@ import Testing
         init(_ kind: ClusterState.Kind = .attached) {
             let members = ([1, 2, 3] as [MemberID]).map {
                 MemberState(
-                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower, presence: .up)
+                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower, presence: .answers)
             }
             cluster = ClusterState(name: "c", kind: kind, connection: .connected, members: members)
             cluster.members[0].term = 2

@@ -11,7 +11,7 @@ import Testing
     }
 
     @Test(arguments: [2, 30]) func singleLateHeartbeatsAreNotTrouble(count: Int) {
-        let member = MemberState(id: 1, name: "e1", endpoint: "", presence: .up)
+        let member = MemberState(id: 1, name: "e1", endpoint: "", presence: .answers)
         let history = ClusterHistory(ClusterState(name: "e", kind: .attached, members: [member]))
         var trouble = TroubleHistory(Thresholds())
         var now = Moment(milliseconds: 1_000_000)

@@ -346,9 +346,9 @@ import Testing
         #expect(knowledge.cluster.members[1].isUp, "one unanswered question says nothing")
         knowledge.apply(.noResponse(MissedProbe(2, reason: "time limit passed", isRefusal: false)), at: Self.at(2_000))
         #expect(
-            knowledge.cluster.members[1].presence == .unreachable(since: Self.at(2_000), reason: "time limit passed"))
+            knowledge.cluster.members[1].presence == .unknown(since: Self.at(2_000), reason: "time limit passed"))
         knowledge.apply(.status(Self.status(2, leader: 1, term: 7), sentAt: nil), at: Self.at(3_000))
-        #expect(knowledge.cluster.members[1].presence == .up && knowledge.cluster.members[1].role == .follower)
+        #expect(knowledge.cluster.members[1].presence == .answers && knowledge.cluster.members[1].role == .follower)
         #expect(
             knowledge.takeEvents().map(\.kind) == [
                 .memberUnreachable(member: "e2", reason: "time limit passed", wasLeader: false),
@@ -368,7 +368,7 @@ import Testing
             knowledge.apply(.status(Self.status(1, leader: 3, term: 7), sentAt: nil), at: Self.at(moment))
         }
         #expect(knowledge.cluster.leader?.name == "e3" && knowledge.cluster.leader?.term == 7)
-        #expect(knowledge.cluster.members.map(\.isUnreachable) == [false, true, true])
+        #expect(knowledge.cluster.members.map(\.isSilent) == [false, true, true])
         #expect(knowledge.cluster.members[0].hearsLeader == true)
         #expect(knowledge.takeEvents().isEmpty, "nothing has happened")
         // The leader counts as lost only when this member reports none.
@@ -412,7 +412,7 @@ import Testing
         knowledge.apply(.status(Self.status(1, leader: 0, term: 7), sentAt: nil), at: Self.at(2_500))
         #expect(knowledge.cluster.leadership == .none(reportedBy: ["e1"]))
         #expect(
-            knowledge.cluster.members[0].presence == .up && knowledge.cluster.members[0].applied == 10
+            knowledge.cluster.members[0].presence == .answers && knowledge.cluster.members[0].applied == 10
                 && knowledge.cluster.members[0].role == .unknown)
         #expect(knowledge.takeEvents().last?.kind == .leaderLost(previous: "e1", term: 7))
     }

@@ -92,7 +92,7 @@ import Testing
             Self.record("warn", "prober detected unhealthy status", error: error),
             Self.record("warn", "prober detected unhealthy status", error: "EOF"),
         ]
-        let silent = Presence.unreachable(since: .epoch, reason: "no answer")
+        let silent = Presence.unknown(since: .epoch, reason: "no answer")
         let problem = try #require(Self.problem(silent, Self.lines(texts, second: 395)))
         #expect(problem.cause == "No member answers: cp1 waits for a quorum. cp1 logs about a peer: \"\(error)\".")
         #expect(problem.remedy.hasPrefix(advice))

@@ -117,7 +117,7 @@ private enum RecordingImages {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys]
         var cluster = ClusterState(name: "demo", kind: .playground, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { id in
-            var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)", role: id == 1 ? .leader : .follower, presence: .up)
+            var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)", role: id == 1 ? .leader : .follower, presence: .answers)
             (member.term, member.commit, member.applied, member.lastIndex, member.dbSizeBytes) = (3, 9, 9, 9, 20_480)
             return member
         })

@@ -96,7 +96,7 @@ struct Screen {
 
     init(_ kind: ClusterState.Kind = .playground) {
         var state = ClusterState(name: "fuzz", kind: kind, connection: .connected, members: ([1, 2, 3] as [MemberID]).map { id in
-            var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)2379", role: id == 1 ? .leader : .follower, presence: .up)
+            var member = MemberState(id: id, name: "n\(id)", endpoint: "127.0.0.1:\(id)2379", role: id == 1 ? .leader : .follower, presence: .answers)
             member.term = 3
             return member
         })

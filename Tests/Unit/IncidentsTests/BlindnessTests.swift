@@ -62,11 +62,11 @@ import Testing
         Night.with { night in
             night.cluster.connection = .lost(since: night.now, reason: "no answer within 1 s")
             for index in 0..<3 {
-                night.cluster.members[index].presence = .unreachable(since: night.now, reason: "no answer")
+                night.cluster.members[index].presence = .unknown(since: night.now, reason: "no answer")
             }
             night.pass(20)
             night.cluster.connection = .connected
-            for index in 0..<3 { night.cluster.members[index].presence = .up }
+            for index in 0..<3 { night.cluster.members[index].presence = .answers }
             night.pass(5) { sample in
                 sample.spanMilliseconds = 25_000
                 guard !hasWorked else { return }

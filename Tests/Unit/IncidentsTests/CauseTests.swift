@@ -77,11 +77,11 @@ import Testing
     /// The fsync that was under way lasts as long as the pause.
     @Test func aProcessThatStoodStillIsNotASlowDisk() {
         let night = night { night in
-            night.cluster.members[0].presence = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.cluster.members[0].presence = .unknown(since: night.now, reason: "no answer within 1 s")
             night.delay(1, for: 10, echo: 2_000)
             night.elect()
             night.pass(10)
-            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.up, .follower)
+            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.answers, .follower)
             night.pass(5) { if $0.node == 1 { ($0.walFsync, $0.lateHeartbeats) = (Night.histogram(9_000), 2) } }
         }
         #expect(night.cause(at: 720) == "member-silent n1")
@@ -91,11 +91,11 @@ import Testing
     /// etcd answers no status request while a commit waits.
     @Test func manyStallsOfTheDiskExplainASilence() {
         let night = night { night in
-            night.cluster.members[0].presence = .unreachable(since: night.now, reason: "no answer within 1 s")
+            night.cluster.members[0].presence = .unknown(since: night.now, reason: "no answer within 1 s")
             night.delay(1, for: 10)
             night.elect()
             night.pass(10)
-            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.up, .follower)
+            (night.cluster.members[0].presence, night.cluster.members[0].role) = (.answers, .follower)
             night.pass(5) { sample in
                 guard sample.node == 1 else { return }
                 sample.spanMilliseconds = 15_000
@@ -116,10 +116,10 @@ import Testing
             let since = night.now
             night.cluster.members[1].presence = .down(since: since, reason: "connection refused")
             night.add(.cluster(night.cluster))
-            night.cluster.members[1].presence = .unreachable(since: since, reason: "connection refused")
+            night.cluster.members[1].presence = .unknown(since: since, reason: "connection refused")
             night.cluster.members[0].peers = [PeerContact(id: 2, isConnected: true, quietMilliseconds: 0, at: since)]
             night.add(.cluster(night.cluster))
-            night.cluster.members[1].presence = .up
+            night.cluster.members[1].presence = .answers
         }
         #expect(!night.history.past(folder: nil).incidents.contains { $0.title.contains("did not run") })
         #expect(!night.history.rows.contains { $0.title.contains("down") })
@@ -135,7 +135,7 @@ import Testing
                 night.nextFile()
             }
             night.pass(5)
-            (night.cluster.members[0].presence, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.up, .follower, night.now)
+            (night.cluster.members[0].presence, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.answers, .follower, night.now)
         }
         let titles = night.history.past(folder: nil).incidents.map(\.title)
         #expect(titles.count == 1 && titles[0].hasPrefix("n1 has not answered for 2 h"), "\(titles)")
@@ -157,7 +157,7 @@ import Testing
     @Test func aRecorderWithoutAnswersBlamesNoMember() {
         let night = night { night in
             night.cluster.connection = .lost(since: night.now, reason: "no answer within 1 s")
-            for index in 0..<3 { night.cluster.members[index].presence = .unreachable(since: night.now, reason: "no answer within 1 s") }
+            for index in 0..<3 { night.cluster.members[index].presence = .unknown(since: night.now, reason: "no answer within 1 s") }
             night.pass(60)
         }
         let report = night.report(at: 720)

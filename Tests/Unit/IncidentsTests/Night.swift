@@ -24,7 +24,7 @@ struct Night {
         let members = (1...3).map { number in
             var member = MemberState(
                 id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379",
-                role: number == 1 ? .leader : .follower, presence: .up)
+                role: number == 1 ? .leader : .follower, presence: .answers)
             (member.term, member.hearsLeader, member.startedAt) = (
                 2, true, Night.start.advanced(byMilliseconds: -86_400_000)
             )
@@ -110,7 +110,7 @@ struct Night {
         cluster.members[index].presence = .down(since: now, reason: "connection refused")
         add(.cluster(cluster))
         pass(seconds)
-        cluster.members[index].presence = .up
+        cluster.members[index].presence = .answers
         cluster.members[index].startedAt = now
         add(.cluster(cluster))
         pass(5) { [id = cluster.members[index].id] in if $0.node == id { $0.activity?[.isRestarted] = 1 } }

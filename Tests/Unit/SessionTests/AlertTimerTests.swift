@@ -26,7 +26,7 @@ import Testing
     }
 
     @Test func slowMotionSuspendsAlertsAndSilenceIsOne() {
-        var member = MemberState(id: 1, name: "n1", endpoint: "h:1", role: .leader, presence: .up)
+        var member = MemberState(id: 1, name: "n1", endpoint: "h:1", role: .leader, presence: .answers)
         (member.dbSizeBytes, member.quotaBytes) = (960, 1_000)
         var cluster = ClusterState(name: "c", kind: .attached, connection: .connected, members: [member])
         var timer = AlertTimer()
@@ -114,7 +114,7 @@ import Testing
     @Test func anUpgradedMemberDoesNotRestartTheAlertOfItsRelease() throws {
         var cluster = ClusterState(name: "c", kind: .attached, connection: .connected)
         for id in [1, 2] as [MemberID] {
-            var member = MemberState(id: id, name: "n\(id.rawValue)", endpoint: "h", presence: .up)
+            var member = MemberState(id: id, name: "n\(id.rawValue)", endpoint: "h", presence: .answers)
             member.version = "3.5.1"
             cluster.members.append(member)
         }

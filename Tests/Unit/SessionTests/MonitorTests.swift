@@ -64,7 +64,7 @@ private final class Watched {
         let etcds = try await RealEtcdGroup(3, advertised: [1: "http://e2.invalid:2379", 2: "http://127.0.0.1:9"])
         defer { etcds.stop() }
         let watched = try Watched(try ClientConfiguration(etcds.endpoints[0]))
-        try await watched.wait("the leader, by the word of e1") { watched.cluster.leader != nil && watched.cluster.members.count(where: \.isUnreachable) == 2 }
+        try await watched.wait("the leader, by the word of e1") { watched.cluster.leader != nil && watched.cluster.members.count(where: \.isSilent) == 2 }
         #expect(watched.cluster.connection == .connected)
         #expect(watched.cluster.members.map(\.isUp) == [true, false, false])
         #expect(!watched.events.contains { if case .memberDown = $0 { true } else { false } }, "\(watched.events)")
@@ -80,7 +80,7 @@ private final class Watched {
         let etcds = try await RealEtcdGroup(3, advertised: [0: first.endpoints[0], 1: first.endpoints[0], 2: first.endpoints[0]])
         defer { etcds.stop() }
         let watched = try Watched(try ClientConfiguration(etcds.endpoints[1]))
-        try await watched.wait("the two others") { watched.cluster.members.count(where: \.isUnreachable) == 2 }
+        try await watched.wait("the two others") { watched.cluster.members.count(where: \.isSilent) == 2 }
         #expect(watched.cluster.members.map(\.isUp) == [false, true, false])
         let presence = watched.cluster.members[0].presence
         guard presence.state == .unknown, let reason = presence.reason else { return }
@@ -100,7 +100,7 @@ private final class Watched {
         let name = watched.cluster.members[leader].name
         try await watched.wait("that there is no leader") { watched.cluster.leadership == .none(reportedBy: [name]) }
         let survivor = watched.cluster.members[leader]
-        #expect(survivor.presence == .up && survivor.applied != nil && survivor.dbSizeBytes != nil && survivor.version?.hasPrefix("3.") == true)
+        #expect(survivor.presence == .answers && survivor.applied != nil && survivor.dbSizeBytes != nil && survivor.version?.hasPrefix("3.") == true)
         try await watched.wait("that the others are down") {
             others.map { watched.cluster.members[$0].presence }
                 .allSatisfy { $0.state == .down && $0.reason?.contains("refused") == true }
@@ -183,7 +183,7 @@ private final class Watched {
         hasLeader.isSet = true
         let watched = try Watched(quick(server.endpoint))
         try await watched.wait("a member that is up and says why it tells nothing") { watched.cluster.members.first?.refusal == "etcdserver: permission denied" }
-        #expect(watched.cluster.members[0].presence == .up && watched.cluster.connection == .connected)
+        #expect(watched.cluster.members[0].presence == .answers && watched.cluster.connection == .connected)
         #expect(watched.cluster.leadership == .unnamed(reportedBy: ["e1"]))
         hasLeader.isSet = false
         try await watched.wait("that it has no leader") { watched.cluster.leadership == .none(reportedBy: ["e1"]) }
@@ -247,7 +247,7 @@ private final class Watched {
             }
         }
         let watched = try Watched(quick(server.endpoint))
-        try await watched.wait("the second member without an answer") { watched.cluster.members.map(\.isUp) == [true, false] && watched.cluster.members[1].isUnreachable }
+        try await watched.wait("the second member without an answer") { watched.cluster.members.map(\.isUp) == [true, false] && watched.cluster.members[1].isSilent }
         let presence = watched.cluster.members[1].presence
         guard presence.state == .unknown, let reason = presence.reason else { return }
         #expect(reason.hasPrefix("the server there is not etcd"))

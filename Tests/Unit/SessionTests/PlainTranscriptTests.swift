@@ -28,7 +28,7 @@ import Testing
 
     @Test func aRecordedStateIsJudgedAtItsOwnTime() {
         let then = Moment(milliseconds: 1_700_000_000_000)
-        var member = MemberState(id: 1, name: "n1", endpoint: "h:1", role: .leader, presence: .up)
+        var member = MemberState(id: 1, name: "n1", endpoint: "h:1", role: .leader, presence: .answers)
         member.term = 2
         member.sampledAt = then
         let cluster = ClusterState(name: "c", kind: .attached, connection: .connected, members: [member])

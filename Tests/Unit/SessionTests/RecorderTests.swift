@@ -23,7 +23,7 @@ import Testing
     }
 
     private func cluster(revision: Revision = 1, leader: MemberID = 1) -> ClusterState {
-        var state = ClusterState(name: "demo", kind: .playground, connection: .connected, members: [1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)", role: $0 == leader ? .leader : .follower, presence: .up) })
+        var state = ClusterState(name: "demo", kind: .playground, connection: .connected, members: [1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "127.0.0.1:\($0)", role: $0 == leader ? .leader : .follower, presence: .answers) })
         state.revision = revision
         return state
     }

@@ -8,7 +8,7 @@ import Testing
 @Suite struct RecordingThinnerTests {
     private static let start = Moment(milliseconds: 1_798_167_600_000)
     private var cluster = ClusterState(
-        name: "shop", kind: .attached, connection: .connected, members: [MemberState(id: 1, name: "n1", endpoint: "a:2379", role: .leader, presence: .up)])
+        name: "shop", kind: .attached, connection: .connected, members: [MemberState(id: 1, name: "n1", endpoint: "a:2379", role: .leader, presence: .answers)])
 
     /// The lines for ten events a second.
     private func lines(seconds: Int64, _ event: (_ step: Int64, _ now: Moment) -> DataEvent) -> [DataEvent] {

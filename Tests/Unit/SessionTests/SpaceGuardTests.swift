@@ -11,7 +11,7 @@ import Testing
     private let valueBytes = 1_000 - WorkloadSettings.putOverheadBytes
 
     private func member(_ id: MemberID = 1, size: Int64?, quota: Int64?, isUp: Bool = true) -> MemberState {
-        var member = MemberState(id: id, name: "n\(id.rawValue)", endpoint: "", presence: isUp ? .up : .starting)
+        var member = MemberState(id: id, name: "n\(id.rawValue)", endpoint: "", presence: isUp ? .answers : .starting)
         member.dbSizeBytes = size
         member.quotaBytes = quota
         return member

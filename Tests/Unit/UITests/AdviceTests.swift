@@ -7,7 +7,7 @@ import Testing
 @Suite struct AdviceTests {
     private static func cluster() -> ClusterState {
         let members = ([1, 2] as [UInt64]).map {
-            MemberState(id: MemberID($0), name: "m\($0)", endpoint: "h\($0):2379", role: .follower, presence: .up)
+            MemberState(id: MemberID($0), name: "m\($0)", endpoint: "h\($0):2379", role: .follower, presence: .answers)
         }
         var cluster = ClusterState(name: "c", kind: .attached, connection: .connected, members: members)
         cluster.tls = ClientTLS(authority: "ca.pem", certificate: nil, key: nil)
@@ -47,7 +47,7 @@ import Testing
 
     @Test func theRepairStepsDoNotStartAMemberThatIsOnlySilent() {
         var cluster = Self.cluster()
-        cluster.members[1].presence = .unreachable(since: Moment(milliseconds: 0), reason: "timed out")
+        cluster.members[1].presence = .unknown(since: Moment(milliseconds: 0), reason: "timed out")
         let guide = "\(Guide(withoutQuorum: cluster, cluster.verdict(at: Moment(milliseconds: 60_000)), ""))"
         #expect(guide.contains("Bring them back") && !guide.contains("Start them again"), "\(guide)")
     }

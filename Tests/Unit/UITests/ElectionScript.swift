@@ -136,7 +136,7 @@ struct ElectionScript {
 
     mutating func restart(_ at: Int64, _ node: Int, term: Term) {
         heal(at, .kill(Self.id(node)))
-        cluster(at + 10_000) { $0.members[node - 1].presence = .up }
+        cluster(at + 10_000) { $0.members[node - 1].presence = .answers }
         raft(at + 20_000, node, term, .roleChanged(.follower))
     }
 

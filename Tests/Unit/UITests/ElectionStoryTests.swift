@@ -42,7 +42,7 @@ import Testing
     @Test func aLeaderThatStaysCutOffDoesNotHideItsSuccessor() {
         var session = Self.failover(nodes: 3)
         var cluster = session.model.cluster
-        cluster.members[0].presence = .isolated(since: session.model.now)
+        cluster.members[0].presence = .cutOff(since: session.model.now)
         session.tell(.cluster(cluster))
         let lines = session.grid.lines
         #expect(lines[2].contains("n3 took over from n1. No writes for"), "\(session.screen)")

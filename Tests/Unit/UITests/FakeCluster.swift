@@ -281,7 +281,7 @@ enum Sample {
         state.keyCount = 312
         let ids: [MemberID] = [0x8211_f1d0_f64f_3269, 0xfd42_2379_fda5_0e48, 0x91bc_3c39_8fb3_c146, 0x8e9e_05c5_2164_694d, 0xa826_6ecf_0316_71f3]
         for index in 0..<nodes {
-            var member = MemberState(id: ids[index], name: "n\(index + 1)", endpoint: "127.0.0.1:\(2379 + 10_000 * (index * 2))", role: index == 2 % nodes ? .leader : .follower, presence: .up)
+            var member = MemberState(id: ids[index], name: "n\(index + 1)", endpoint: "127.0.0.1:\(2379 + 10_000 * (index * 2))", role: index == 2 % nodes ? .leader : .follower, presence: .answers)
             member.term = 12
             member.commit = 48_230
             member.applied = index == 1 ? 48_221 : 48_230

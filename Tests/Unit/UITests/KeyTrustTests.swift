@@ -92,7 +92,7 @@ import Testing
         var session = Session(kind: .attached)
         var state = session.model.cluster
         for index in 0..<2 {
-            state.members[index].presence = .unreachable(since: session.model.now, reason: "no connection")
+            state.members[index].presence = .unknown(since: session.model.now, reason: "no connection")
             if !wasReached { state.members[index].sampledAt = nil }
         }
         session.tell(.cluster(state))

@@ -40,10 +40,10 @@ import Testing
                 member.presence =
                     refuses
                     ? .down(since: start, reason: "connection refused")
-                    : .unreachable(since: start, reason: "timed out")
+                    : .unknown(since: start, reason: "timed out")
                 return member
             }
-            member.presence = .up
+            member.presence = .answers
             member.sampledAt = now
             member.hearsLeader = silent.count < 2
             member.role = number == 1 && silent.count < 2 ? .leader : .follower
@@ -120,7 +120,7 @@ import Testing
 
     @Test func aLearnerIsNoWitnessOfALeader() {
         var cluster = Self.cluster(nodes: [1, 2, 3], silent: [2, 3])
-        var learner = MemberState(id: 4, name: "cp4", endpoint: "10.0.0.4:2379", role: .learner, presence: .up)
+        var learner = MemberState(id: 4, name: "cp4", endpoint: "10.0.0.4:2379", role: .learner, presence: .answers)
         learner.hearsLeader = true
         learner.sampledAt = Self.now
         cluster.members.append(learner)

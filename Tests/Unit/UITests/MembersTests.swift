@@ -20,7 +20,7 @@ extension Sample {
     static func learner(started: Bool, applied: UInt64? = nil) -> MemberState {
         var member = MemberState(
             id: 0xc2c5_804b_d87e_2884, name: started ? "n4" : "c2c5804bd87e2884", endpoint: started ? "10.0.0.4:2379" : "no client URL", role: .learner,
-            presence: started ? .up : .starting)
+            presence: started ? .answers : .starting)
         (member.peerURLs, member.clientURLs) = (["http://10.0.0.4:2380"], started ? ["http://10.0.0.4:2379"] : [])
         if started { (member.applied, member.version, member.errors, member.dbSizeBytes, member.dbSizeInUseBytes) = (applied, "3.5.16", [], 6_000_000, 5_900_000) }
         return member
@@ -206,7 +206,7 @@ extension Session {
         #expect(session.screen.contains("n2 is unavailable. Nothing is deleted"))
         session.press(KeyPress("y"))
         #expect(session.acts.isEmpty && session.screen.contains("waits: n2 is away"))
-        Sample.polled(&session) { state, _ in (state.members[1].presence, state.members[1].role, state.members[1].hearsLeader) = (.up, .follower, true) }
+        Sample.polled(&session) { state, _ in (state.members[1].presence, state.members[1].role, state.members[1].hearsLeader) = (.answers, .follower, true) }
         #expect(session.acts.first == .compact(revision: 48_213))
     }
 

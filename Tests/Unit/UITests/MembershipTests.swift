@@ -28,7 +28,7 @@ extension Sample {
                 continue
             }
             state.members[other] = MemberState(id: member.id, name: member.name, endpoint: "\(member.name).etcd:2379", role: member.role == .leader ? .leader : .unknown,
-                                               presence: .unreachable(since: now, reason: "cannot resolve \(member.name).etcd"))
+                                               presence: .unknown(since: now, reason: "cannot resolve \(member.name).etcd"))
             if member.role == .leader { state.members[other].term = member.term }
         }
     }
@@ -36,7 +36,7 @@ extension Sample {
     /// Status is refused; that somebody leads shows in how.
     static func refuse(_ state: inout ClusterState) {
         state.members = state.members.map { old in
-            var member = MemberState(id: old.id, name: old.name, endpoint: old.endpoint, presence: .up)
+            var member = MemberState(id: old.id, name: old.name, endpoint: old.endpoint, presence: .answers)
             member.refusal = "etcdserver: permission denied"
             member.hearsLeader = true
             return member
@@ -103,7 +103,7 @@ extension Sample {
         #expect(session.screen.contains("No leader: n1 has none. Writes and linearizable reads wait."))
         #expect(!session.model.quorumFacts().holds)
         // Nobody answers any more: then nothing is known.
-        Sample.polled(&session) { state, now in state.members[0].presence = .unreachable(since: now, reason: "no answer") }
+        Sample.polled(&session) { state, now in state.members[0].presence = .unknown(since: now, reason: "no answer") }
         #expect(session.screen.contains("leader not known") && !session.model.problems.contains { $0.cause.contains("No leader") })
         #expect(session.model.quorumFacts().isOpen)
     }
@@ -123,7 +123,7 @@ extension Sample {
         let start = cluster.members[0].presence.since ?? .epoch
         var before = cluster
         for index in 0..<3 {
-            before.members[index].presence = .up
+            before.members[index].presence = .answers
             before.members[index].role = index == 2 ? .leader : .follower
             before.members[index].hearsLeader = true
         }
@@ -151,7 +151,7 @@ extension Sample {
         // One comes back, minutes later: the reason is the same.
         session.wait(120_000)
         var state = session.model.cluster
-        (state.members[0].presence, state.members[0].role, state.members[0].term) = (.up, .follower, 13)
+        (state.members[0].presence, state.members[0].role, state.members[0].term) = (.answers, .follower, 13)
         (state.members[2].role, state.members[2].hearsLeader, state.members[2].term) = (.leader, true, 13)
         session.tell(.events([ClusterEvent(id: 90, at: session.model.now, kind: .memberUp(member: "n1", afterMilliseconds: 130_000)),
                               ClusterEvent(id: 91, at: session.model.now.advanced(byMilliseconds: 900), kind: .elected(leader: "n3", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: 131_000, toleranceMilliseconds: 250))]))
@@ -191,7 +191,7 @@ extension Sample {
 
     private static func isHeard(_ quiet: Int64, isConnected: Bool = true) -> (inout ClusterState, Moment) -> Void {
         { state, now in
-            state.members[0].presence = .unreachable(since: now, reason: "no answer within 1 s")
+            state.members[0].presence = .unknown(since: now, reason: "no answer within 1 s")
             state.members[0].role = .unknown
             state.members[2].peers = [PeerContact(id: Sample.id(0), isConnected: isConnected, quietMilliseconds: quiet, at: now.advanced(byMilliseconds: 12_000))]
         }

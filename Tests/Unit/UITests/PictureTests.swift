@@ -67,7 +67,7 @@ import Testing
         _ = program.begin(.put, ScriptedProgram.putRequest("/a"))
         nodes.now = now
         var cluster = session.model.cluster
-        cluster.members[2].presence = .isolated(since: Moment(microseconds: now - 4_000_000))
+        cluster.members[2].presence = .cutOff(since: Moment(microseconds: now - 4_000_000))
         session.tell(.cluster(cluster))
         session.tell(ClientScript.news(of: nodes))
         #expect(session.screen.contains("Its entries 412 and 413"), "\(session.screen)")

@@ -83,7 +83,7 @@ import Testing
 
     @Test func nobodyIsDefragmentedWhileAnotherMemberIsAway() {
         let healthy = Self.cluster()
-        let states: [Presence] = [.down(since: Self.start, reason: "connection refused"), .paused(since: Self.start), .isolated(since: Self.start), .starting]
+        let states: [Presence] = [.down(since: Self.start, reason: "connection refused"), .paused(since: Self.start), .cutOff(since: Self.start), .starting]
         for away in states {
             var cluster = healthy
             cluster.members[1].presence = away
@@ -101,7 +101,7 @@ import Testing
     /// Behind a port-forward the others may well work: that is for the person to say.
     @Test func whatCannotBeSeenIsAskedAbout() {
         var cluster = Self.cluster()
-        for index in 1...2 { cluster.members[index].presence = .unreachable(since: Self.start, reason: "no answer within 1 s") }
+        for index in 1...2 { cluster.members[index].presence = .unknown(since: Self.start, reason: "no answer within 1 s") }
         var procedure = Self.freeing()
         _ = procedure.next(cluster, at: Self.start)
         Self.done(&procedure)
@@ -161,7 +161,7 @@ import Testing
         Self.done(&procedure, "abc")
         #expect(procedure.next(cluster, at: Self.start) == nil && procedure.holdup?.reason == "n1 has not reported yet")
         cluster.members[2].clientURLs = ["http://10.0.0.1:2379"]
-        cluster.members[2].presence = .up
+        cluster.members[2].presence = .answers
         cluster.members[2].applied = 9_000
         #expect(procedure.next(cluster, at: Self.start) == nil && procedure.holdup?.reason == "n1 is catching up")
         cluster.members[2].applied = 48_000

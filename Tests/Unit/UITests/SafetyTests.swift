@@ -49,7 +49,7 @@ import Testing
             case 3:
                 var state = session.model.cluster
                 for index in state.members.indices where Int.random(in: 0..<3, using: &random) == 0 {
-                    state.members[index].presence = [.up, .starting, .paused(since: session.model.now), .isolated(since: session.model.now), .down(since: session.model.now, reason: "killed")].randomElement(using: &random)!
+                    state.members[index].presence = [.answers, .starting, .paused(since: session.model.now), .cutOff(since: session.model.now), .down(since: session.model.now, reason: "killed")].randomElement(using: &random)!
                     state.members[index].role = [.leader, .follower, .candidate, .preCandidate, .learner, .unknown].randomElement(using: &random)!
                     state.members[index].applied = Bool.random(using: &random) ? nil : UInt64.random(in: 0...60_000, using: &random)
                 }

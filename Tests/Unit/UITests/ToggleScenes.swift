@@ -59,11 +59,11 @@ enum ToggleScenes {
         let member = session.model.console.member
         switch entry.name {
         case "pause-node", "pause-leader": cluster.members[member].presence = .paused(since: now)
-        case "isolate-node", "cut-off-leader": cluster.members[member].presence = .isolated(since: now)
+        case "isolate-node", "cut-off-leader": cluster.members[member].presence = .cutOff(since: now)
         case "cut":
             let ends = ChaosScreen.seen(in: session.model).chaosTarget
             guard let peer = ends?.peer, let node = ends?.node else {
-                cluster.members[member].presence = .isolated(since: now)
+                cluster.members[member].presence = .cutOff(since: now)
                 break
             }
             return session.tell(.faults([ActiveFault(id: 1, fault: .cut(from: node.id, to: peer.id), since: now)]))

@@ -36,18 +36,18 @@ import Testing
 
     private static func verdict(_ item: Case) -> ClusterVerdict {
         var members = members
-        let silence = Presence.unreachable(since: ago(5_000), reason: "no answer")
+        let silence = Presence.unknown(since: ago(5_000), reason: "no answer")
         for index in 0..<2 {
             switch item.others {
             case .haveLeader: members[index].report(index == 0 ? .leader : .follower, term: 7, at: ago(500))
             case .lackLeader: members[index].report(.follower, hearsLeader: false, term: 7, at: ago(500))
             case .areSilent: break
             }
-            members[index].presence = item.others == .areSilent ? silence : .up
+            members[index].presence = item.others == .areSilent ? silence : .answers
         }
         switch item.connection {
         case .pending: break
-        case .answers: members[2].presence = .up
+        case .answers: members[2].presence = .answers
         case .refused: members[2].presence = .down(since: ago(5_000), reason: "connection refused")
         case .silent: members[2].presence = silence
         }
@@ -206,7 +206,7 @@ import Testing
         // The followers name it.
         (members[0].role, members[0].term) = (.leader, 7)
         for index in 1..<3 {
-            members[index].presence = .up
+            members[index].presence = .answers
             members[index].report(.follower, term: 7, at: Self.now)
         }
         #expect(Self.verdict(members).leadership == .member(1))
@@ -220,7 +220,7 @@ import Testing
     @Test func membersThatFellSilentDoNotVouchForALeader() {
         var members = Self.members
         for index in 0..<3 {
-            members[index].presence = .up
+            members[index].presence = .answers
             members[index].report(.follower, hearsLeader: index > 0, term: 7, at: Self.ago(index > 0 ? 3_000 : 100))
         }
         let verdict = Self.verdict(members)
@@ -232,10 +232,10 @@ import Testing
         func state(comparedWith: Int64) -> MemberCondition? {
             var members = Self.members
             for index in 0..<2 {
-                members[index].presence = .up
+                members[index].presence = .answers
                 members[index].report(index == 0 ? .leader : .follower, term: 7, at: Self.now)
             }
-            members[2].presence = .unreachable(since: Self.ago(5_000), reason: "no answer")
+            members[2].presence = .unknown(since: Self.ago(5_000), reason: "no answer")
             members[0].peers = [
                 PeerContact(
                     id: 3, isConnected: true, quietMilliseconds: 0, comparedWith: Self.ago(comparedWith),

@@ -74,7 +74,7 @@ extension Observer {
         var lostPeers: [MemberID]
 
         init(_ member: MemberState) {
-            (id, isRunning, isUp, role) = (member.id, member.presence == .up, member.isUp, member.role)
+            (id, isRunning, isUp, role) = (member.id, member.presence == .answers, member.isUp, member.role)
             (hearsLeader, refusal) = (member.hearsLeader, member.refusal)
             lostPeers = member.peers?.filter { $0.isConnected == false }.map(\.id) ?? []
         }

@@ -31,9 +31,9 @@ extension Observer {
         for (name, own) in options.expectedEndpoints.sorted(by: { $0.key < $1.key }) where own == endpoint {
             let presence: Presence? = outcome.silence.map { silence in
                 if silence.cause == .notListening { return .down(since: now, reason: silence.reason) }
-                return .unreachable(since: now, reason: silence.reason)
+                return .unknown(since: now, reason: silence.reason)
             }
-            apply(.expected(name: name, presence ?? .up))
+            apply(.expected(name: name, presence ?? .answers))
         }
     }
 

@@ -1,5 +1,5 @@
-/// A member's state by this console's own evidence: its probes, or the owner of the process. The verdict adds the
-/// evidence of the other members and of the logs, and screens read only the verdict.
+/// A member's state by this console's own evidence: its probes, or the owner of the process. It has the names and
+/// meanings of `MemberCondition`. The verdict adds the evidence of the other members and of the logs.
 package struct Presence: Hashable, Sendable {
     package let state: MemberCondition
     /// The start of an absence. nil: the member responds, or has not been asked yet.
@@ -7,19 +7,16 @@ package struct Presence: Hashable, Sendable {
     package var reason: String?
 
     package static let starting = Presence(state: .starting)
-    package static let up = Presence(state: .answers)
+    package static let answers = Presence(state: .answers)
 
     package static func paused(since: Moment) -> Presence { Presence(state: .paused, since: since) }
-    /// It runs, and this console has cut its links to its peers.
-    package static func isolated(since: Moment) -> Presence { Presence(state: .cutOff, since: since) }
+    package static func cutOff(since: Moment) -> Presence { Presence(state: .cutOff, since: since) }
 
-    /// Its owner reports its end, or its address refuses connections.
     package static func down(since: Moment, reason: String) -> Presence {
         Presence(state: .down, since: since, reason: reason)
     }
 
-    /// Its address does not respond. Other members may still reach it.
-    package static func unreachable(since: Moment, reason: String) -> Presence {
+    package static func unknown(since: Moment, reason: String) -> Presence {
         Presence(state: .unknown, since: since, reason: reason)
     }
 
@@ -38,11 +35,11 @@ extension Presence: Codable {
         self =
             switch try Health(from: decoder) {
             case .starting: .starting
-            case .up: .up
+            case .up: .answers
             case .paused(let since): .paused(since: since)
-            case .isolated(let since): .isolated(since: since)
+            case .isolated(let since): .cutOff(since: since)
             case .down(let since, let reason): .down(since: since, reason: reason)
-            case .unreachable(let since, let reason): .unreachable(since: since, reason: reason)
+            case .unreachable(let since, let reason): .unknown(since: since, reason: reason)
             }
     }
 

@@ -166,7 +166,7 @@ struct ElectionEvidence: Hashable, Sendable {
     /// Begins or ends an absence.
     /// - Parameter isWitnessed: the console owns the process, or has seen its connection break.
     mutating func add(_ presence: Presence, of node: MemberID, isWitnessed: Bool, at now: Moment) {
-        if presence == .up { endAbsence(of: node, at: now) }
+        if presence == .answers { endAbsence(of: node, at: now) }
         guard let since = presence.since else { return }
         let state = presence.state
         let last = absences.last { $0.node == node }

@@ -38,7 +38,7 @@ extension ElectionHistory {
                 add(.down(since: event.at, reason: reason), of: member, cluster, at: event.at)
             case .memberUp(let member, _): add(.up, of: member, cluster, at: event.at)
             case .memberUnreachable(let member, let reason, _):
-                add(.unreachable(since: event.at, reason: reason), of: member, cluster, at: event.at)
+                add(.unknown(since: event.at, reason: reason), of: member, cluster, at: event.at)
             case .leaderLost: evidence.addVacancy(at: event.at)
             case .transferRequested: evidence.addRequest(at: event.at)
             case .elected(let leader, let previous, let fromTerm, let term, _, _):

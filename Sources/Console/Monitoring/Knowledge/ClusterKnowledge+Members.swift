@@ -129,7 +129,7 @@ extension ClusterKnowledge {
         if !probe.isRefusal, presences[probe.member].isKnown {
             // A request that has timed out was not answered from its start on.
             let since = probe.sentAt.flatMap { now.since($0) >= Self.shortestTimeout ? $0 : nil } ?? now
-            addAbsence(.unreachable(since: since, reason: probe.reason), of: probe.member)
+            addAbsence(.unknown(since: since, reason: probe.reason), of: probe.member)
         }
         let members = cluster.members
         guard let new = presences.presence(of: members[place], after: probe, among: members, at: now) else { return }
@@ -220,12 +220,12 @@ extension ClusterKnowledge {
         let member = cluster.members[place]
         presences[member.id].failures = 0
         if presences.isHosted(member.id) { return }
-        setPresence(.up, place, at: now)
+        setPresence(.answers, place, at: now)
         presences[member.id].isKnown = true
         presences[member.id].isFirewalled = false
         cluster.members[place].liveAt = nil
         // A member may respond once more after its signal.
-        if member.presence != .up { cluster.members[place].stopSignalAt = nil }
+        if member.presence != .answers { cluster.members[place].stopSignalAt = nil }
     }
 
     /// The only function that changes a member's presence.
@@ -234,7 +234,7 @@ extension ClusterKnowledge {
         let id = member.id
         let name = member.name
         let reason = new.reason ?? ""
-        if new == .up {
+        if new == .answers {
             memberLogs.clear(member, at: now)
             cluster.members[place].fatalLine = memberLogs.line(of: id, named: name, new)
             elections.evidence.add(new, of: id, isWitnessed: true, at: now)
@@ -297,9 +297,9 @@ extension Presence {
         self =
             switch process {
             case .starting: .starting
-            case .running: .up
+            case .running: .answers
             case .paused: .paused(since: since)
-            case .isolated: .isolated(since: since)
+            case .isolated: .cutOff(since: since)
             case .dead(let reason): .down(since: since, reason: reason)
             }
     }

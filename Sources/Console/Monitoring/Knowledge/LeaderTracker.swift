@@ -29,7 +29,7 @@ struct LeaderTracker: Sendable {
 
     /// Whether the leader runs, and a majority still follows it.
     func holdsOffice(among members: [MemberState]) -> Bool {
-        guard let own = members.first(where: { $0.id == leader?.id }), own.presence == .up, own.role == .leader,
+        guard let own = members.first(where: { $0.id == leader?.id }), own.presence == .answers, own.role == .leader,
             own.term == leader?.term
         else { return false }
         let voters = members.filter { $0.role != .learner }

@@ -61,11 +61,11 @@ struct PresenceTracker: Sendable {
             let end = since.later(by: contact.isKnown ? MemberRules.shutdownLimit : .zero)
             guard probe.isRefusal, Self.isHeard(member.id, by: members, since: end) else { return nil }
             self[member.id].isFirewalled = true
-            return .unreachable(since: since, reason: probe.reason)
+            return .unknown(since: since, reason: probe.reason)
         }
         let since = contact.brokenAt ?? now
         if probe.isRefusal, !contact.isFirewalled { return .down(since: since, reason: probe.reason) }
-        return probe.isFinal || contact.failures >= 2 ? .unreachable(since: since, reason: probe.reason) : nil
+        return probe.isFinal || contact.failures >= 2 ? .unknown(since: since, reason: probe.reason) : nil
     }
 
     private static func isHeard(_ id: MemberID, by members: [MemberState], since: Moment) -> Bool {

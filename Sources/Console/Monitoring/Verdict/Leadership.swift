@@ -43,7 +43,7 @@ extension ClusterState {
     func leadership(at now: Moment?) -> Leadership {
         func isNewer(_ a: MemberState, than b: MemberState) -> Bool { a.term ?? 0 > b.term ?? 0 }
         // One that does not respond here has that role while the others follow it.
-        let named = members.filter { $0.role == .leader && ($0.isUp || $0.isUnreachable || kind == .attached) }
+        let named = members.filter { $0.role == .leader && ($0.isUp || $0.isSilent || kind == .attached) }
             .min(by: isNewer)
         var reporters = members.filter { hasReport(of: $0, at: now) }
         // A learner has no election timer, so it names a leader that has long been lost.

@@ -55,7 +55,7 @@ extension MemberVerdict {
     /// Of a member that the cluster has not listed. A log that ends with a fatal line shows that it is down.
     init(_ expected: ExpectedMember, at now: Moment) {
         let presence = expected.presence
-        let hasFatalLine = expected.fatalLine != nil && presence != .up
+        let hasFatalLine = expected.fatalLine != nil && presence != .answers
         let trouble = expected.loggedTrouble?.current(at: now)
         let isWaiting = presence.state == .unknown && trouble?.waitingAt != nil
         let probed: MemberCondition = presence.state == .starting ? .unknown : presence.state
@@ -63,7 +63,7 @@ extension MemberVerdict {
         self.init(
             id: .none, name: expected.name, isVoter: true, state: state,
             basis: Basis(presence.state == state ? .probe : .log, isBeginningSeen: false), standing: state,
-            since: presence.since, reason: presence.reason, isReached: presence == .up)
+            since: presence.since, reason: presence.reason, isReached: presence == .answers)
         isSeenOnlyFromPeers = !expected.hasNode && !expected.endpoint.isEmpty
         fatalLine = state == .down ? expected.fatalLine : nil
         peerError = trouble?.peerError

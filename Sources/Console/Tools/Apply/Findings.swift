@@ -73,7 +73,7 @@ package struct Findings: Hashable, Sendable {
             let leads = answer.map { $0.leader == id } ?? isFollowed
             var state = MemberState(
                 id: id, name: name, endpoint: "", role: isLearner ? .learner : leads ? .leader : .follower,
-                presence: answer == nil ? .unreachable(since: .epoch, reason: "no answer") : .up)
+                presence: answer == nil ? .unknown(since: .epoch, reason: "no answer") : .answers)
             state.clientURLs = clientURLs
             state.hearsLeader = answer.map { $0.leader != 0 }
             return state

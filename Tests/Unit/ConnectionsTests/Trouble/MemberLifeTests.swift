@@ -46,7 +46,7 @@ import Testing
         cluster.members = (1...3).map { number in
             var member = MemberState(
                 id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "", role: number == 1 ? .leader : .unknown,
-                presence: .up)
+                presence: .answers)
             member.hearsLeader = number == 1
             member.sampledAt = now
             member.peers =

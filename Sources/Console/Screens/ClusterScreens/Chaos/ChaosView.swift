@@ -107,7 +107,7 @@ extension ChaosScreen {
         switch condition(of: member) {
         case .starting where !member.isUp: return ("starting", .dim)
         case .paused: return ("‖ paused", .warn)
-        case _ where member.isUnreachable: return ("? unseen", .warn)
+        case _ where member.isSilent: return ("? unseen", .warn)
         case .down:
             for case .down(member.id, let shutdown) in faults.reversed().map(\.fault.effect) {
                 return (shutdown.tearsLog ? "✕ torn" : shutdown.isGraceful ? "✕ stopped" : "✕ killed", .down)

@@ -83,7 +83,7 @@ extension ChaosScreen {
 
     var isTargetCut: Bool {
         guard let target = chaosTarget else { return false }
-        guard let peer = target.peer else { return target.node.isIsolated }
+        guard let peer = target.peer else { return target.node.isCutOff }
         return faults.contains { $0.fault == .cut(from: target.node.id, to: peer.id) }
     }
 

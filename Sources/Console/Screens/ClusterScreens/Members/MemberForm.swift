@@ -89,7 +89,7 @@ struct MemberForm: FormContent {
         let question = BeginProcedure(procedure: procedure, outlook: outlook(model.world), removes: replaced?.name)
         // A removal cannot be undone, and Enter is easily pressed.
         guard replaced != nil || question.outlook.isDangerous else { return question.confirmed(in: &model) }
-        let needsName = question.outlook.isDangerous || model.mode == .ask || replaced?.isUnreachable == true
+        let needsName = question.outlook.isDangerous || model.mode == .ask || replaced?.isSilent == true
         model.overlay = Confirmation(question, proof: needsName ? replaced?.name ?? new.name : nil)
     }
 }

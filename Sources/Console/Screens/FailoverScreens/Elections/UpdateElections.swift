@@ -20,7 +20,7 @@ extension ElectionsScreen {
     }
 
     var pausedMember: MemberState? { cluster.members.first(where: \.isPaused) }
-    var isolatedMember: MemberState? { cluster.members.first(where: \.isIsolated) }
+    var isolatedMember: MemberState? { cluster.members.first(where: \.isCutOff) }
 
     /// Who leadership would be handed to: the follower with the longest log.
     var heir: MemberState? {

@@ -66,9 +66,9 @@ extension ClusterReader {
 
     package func link(_ from: MemberState, _ to: MemberState) -> LinkState {
         if from.id == to.id { return .none }
-        if from.isUnreachable || to.isUnreachable { return .none }
+        if from.isSilent || to.isSilent { return .none }
         if !from.isUp || !to.isUp { return .down }
-        if from.isIsolated || to.isIsolated { return .cut }
+        if from.isCutOff || to.isCutOff { return .cut }
         if faults.contains(where: { $0.fault.cuts(from: from.id, to: to.id) }) { return .cut }
         let trip = roundTrip(from.id, to.id)
         return wire(from.id, to.id).map { .worse($0, roundTripMicroseconds: trip) } ?? .open(roundTripMicroseconds: trip)

@@ -31,7 +31,7 @@ extension ConsoleUser {
             let down = cluster.members.first { condition(of: $0) == .down }
             if let down, member.isUp { overlay = RestartChoice(down: down, selected: member) } else { restart(member) }
         case .pause: if member.isPaused { release("resume", .pause(member.id), member) } else { strike("pause", .pause(member.id), member) }
-        case .isolate: if member.isIsolated { release("rejoin", .isolate(member.id), member) } else { strike("isolate", .isolate(member.id), member) }
+        case .isolate: if member.isCutOff { release("rejoin", .isolate(member.id), member) } else { strike("isolate", .isolate(member.id), member) }
         case .lead: handLeadership(to: member)
         default: break
         }

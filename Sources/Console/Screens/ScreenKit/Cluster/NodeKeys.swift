@@ -45,7 +45,7 @@ extension CatalogueEntry {
             keys: ["X"], in: context, hint: "isolate", rank: rank, menu: menu, group: .faults, changes: .selection,
             obstacle: { $0.obstacle(to: .isolate, on: $0.selectedMember) },
             states: .toggle(
-                { $0.selectedMember?.isIsolated == true }, "the node is",
+                { $0.selectedMember?.isCutOff == true }, "the node is",
                 on: ("isolated", "disconnect node, unplug node, cut off node"), off: ("connected", "rejoin node")))
     }
 

@@ -51,7 +51,7 @@ extension ConsoleUser {
             if case .none = verdict.leadership { return "no leader now: leadership cannot be transferred" }
             return "cannot transfer leadership: the leader is not known"
         }
-        return leader.isUnreachable
+        return leader.isSilent
             ? "\(leader.name) leads and cannot be reached from here: only it can transfer leadership" : nil
     }
 
