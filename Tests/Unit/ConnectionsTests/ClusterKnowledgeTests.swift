@@ -337,6 +337,21 @@ import Testing
             ])
     }
 
+    @Test func aLeaderIsInOfficeWhileAMajorityFollowsItInItsTerm() {
+        var knowledge = Self.attached()
+        func report(_ member: MemberID, leader: MemberID, term: Term) -> MemberID? {
+            knowledge.apply(.status(Self.status(member, leader: leader, term: term), sentAt: nil), at: Self.at(10))
+            return knowledge.leaderInOffice
+        }
+        #expect(report(1, leader: 1, term: 7) == nil)
+        #expect(report(2, leader: 1, term: 6) == nil)
+        #expect(report(2, leader: 1, term: 7) == 1)
+        #expect(report(2, leader: 0, term: 7) == nil)
+        #expect(report(3, leader: 1, term: 7) == 1)
+        knowledge.apply(.noResponse(MissedProbe(3, reason: "connection refused", isRefusal: true)), at: Self.at(20))
+        #expect(knowledge.leaderInOffice == nil)
+    }
+
     @Test func silenceIsNotDeath() {
         var knowledge = Self.attached()
         for member in [1, 2, 3] as [MemberID] {

@@ -67,12 +67,15 @@ final class FakeStage: ScenarioStage {
 
     func views() -> [NodeView] {
         state.withLock { state in
-            nodes.map { node in
-                NodeView(
+            let hasQuorum = nodes.count - state.down.union(state.paused).count > nodes.count / 2
+            return nodes.map { node in
+                var view = NodeView(
                     id: node.id,
                     process: state.down.contains(node.id) ? .down : state.paused.contains(node.id) ? .paused : .answers,
                     isAnswering: !state.down.contains(node.id) && !state.paused.contains(node.id),
                     leader: state.leader ?? 0, term: state.term, commit: 10, applied: 10, revision: 10)
+                view.isInOffice = hasQuorum && state.leader == node.id
+                return view
             }
         }
     }

@@ -193,6 +193,8 @@ package struct Observer: Sendable {
     package func endpoint(of member: MemberID) -> Endpoint? { directory.endpoint(of: member) }
     package func hasResponded(_ member: MemberID) -> Bool { directory.lastEndpoints[member] != nil }
 
+    package var leaderInOffice: MemberID? { knowledge.leaderInOffice }
+
     /// nil: it does not respond, or refuses Status.
     package func status(of member: MemberID) -> (status: MemberStatus, sentAt: Moment)? {
         guard let probed = directory.endpointStatus(of: member), let status = probed.status else { return nil }

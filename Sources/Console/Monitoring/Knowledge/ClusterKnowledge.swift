@@ -43,6 +43,9 @@ package struct ClusterKnowledge: Sendable {
 
     package func verdict(at now: Moment) -> ClusterVerdict { cluster.verdict(at: now, faults: faults.map(\.fault)) }
 
+    /// The leader that a majority follows. A verdict also names one that only its own report shows.
+    package var leaderInOffice: MemberID? { leadership.leaderInOffice(among: cluster.members)?.id }
+
     /// The cluster is changing, so the observer polls more often until then.
     package var unsettledUntil: Moment { journal.unsettledUntil }
 

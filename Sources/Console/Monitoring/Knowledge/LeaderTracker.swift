@@ -27,12 +27,17 @@ struct LeaderTracker: Sendable {
         members.filter { $0.isUp && leader != nil && reported[$0.id] == leader?.id }
     }
 
-    /// Whether the leader runs, and a majority still follows it.
+    /// The member that runs, reports that it leads, and is followed in its term by a majority of the voters.
+    func leaderInOffice(among members: [MemberState]) -> MemberState? {
+        let voters: [MemberState] = members.filter { $0.role != .learner }
+        return voters.first { own in
+            let followers: Int = voters.count { $0.responds && reported[$0.id] == own.id && $0.term == own.term }
+            return own.presence == .answers && own.role == .leader && followers > voters.count / 2
+        }
+    }
+
+    /// Whether the newest leader is in office.
     func holdsOffice(among members: [MemberState]) -> Bool {
-        guard let own = members.first(where: { $0.id == leader?.id }), own.presence == .answers, own.role == .leader,
-            own.term == leader?.term
-        else { return false }
-        let voters = members.filter { $0.role != .learner }
-        return followers(among: voters).count > voters.count / 2
+        leaderInOffice(among: members).map { $0.id == leader?.id && $0.term == leader?.term } ?? false
     }
 }

@@ -29,7 +29,7 @@ package struct PlaygroundNodes: Sendable {
     package func views() -> [NodeView] { views(at: Clock.now()) }
 
     private func views(at now: Moment) -> [NodeView] {
-        let isResting = observer.read(\.isResting)
+        let (isResting, leader) = observer.read { ($0.isResting, $0.leaderInOffice) }
         return host.statuses().map { node in
             let process = node.process == .isolated ? .answers : Presence(node.process, since: now).state
             let (answer, revision, isMember) = observer.read {
@@ -42,7 +42,7 @@ package struct PlaygroundNodes: Sendable {
                     id: node.id, process: process, isAnswering: true, leader: report.leader, term: report.term,
                     commit: report.commit, applied: report.applied, revision: revision ?? 0)
             }
-            view.isMember = isMember
+            (view.isMember, view.isInOffice) = (isMember, node.id == leader)
             return view
         }
     }

@@ -84,6 +84,8 @@ package struct NodeView: Hashable, Sendable {
     package var revision: Revision = 0
     /// False: it was removed from the cluster.
     package var isMember = true
+    /// By `ClusterKnowledge.leaderInOffice`.
+    package var isInOffice = false
 
     package init(
         id: MemberID, process: MemberCondition, isAnswering: Bool, leader: MemberID = 0, term: Term = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Revision = 0
@@ -102,12 +104,8 @@ package struct NodeView: Hashable, Sendable {
 }
 
 extension [NodeView] {
-    /// The leader of the newest term that a majority of the nodes follows. Removed nodes do not count.
+    /// The owner of a process reports its end before the observer knows it.
     package var agreedLeader: (id: MemberID, term: Term)? {
-        for view in self where view.isUp && view.leader == view.id && view.leader != 0 {
-            let followers = self.count { $0.isUp && $0.leader == view.id && $0.term == view.term }
-            if followers > self.count(where: \.isMember) / 2 { return (view.id, view.term) }
-        }
-        return nil
+        first { $0.isInOffice && $0.isUp && $0.leader == $0.id }.map { ($0.id, $0.term) }
     }
 }
