@@ -35,7 +35,7 @@ struct Blindness {
         let start = (episode.from...episode.from).widened(before: 2 * margin, after: margin)
         let lockout = episode.rule == .refusedCalls ? lockedOut.first(overlapping: start) : nil
         guard let own = lockout ?? gaps.first(overlapping: start) else { return false }
-        return episode.until - own.upperBound <= lag
+        return episode.until.since(own.upperBound).milliseconds <= lag
     }
 
     /// nil: the finding shows nothing about the cluster.

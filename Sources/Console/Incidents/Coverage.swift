@@ -31,7 +31,7 @@ struct Coverage {
     }
 
     private mutating func add(_ sample: MetricsSample) {
-        let start = sample.at.advanced(byMilliseconds: -sample.spanMilliseconds)
+        let start = sample.at.earlier(by: .milliseconds(sample.spanMilliseconds))
         measured[sample.node] =
             min(
                 start, measured[sample.node]?.lowerBound ?? start)...max(

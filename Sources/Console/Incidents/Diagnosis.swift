@@ -108,7 +108,7 @@ struct Diagnosis {
         let span = finding.span.clamped(to: onset)
         if finding.isVague || finding.kind == .election { return [Harm(finding: finding, span: span)] }
         return stride(from: 0, through: span.milliseconds, by: 1_000).map { offset in
-            let at = span.lowerBound.advanced(byMilliseconds: offset)
+            let at = span.lowerBound.later(by: .milliseconds(offset))
             return Harm(finding: finding, span: at...at)
         }
     }
@@ -196,7 +196,7 @@ struct Diagnosis {
         let ownFaults = evidence.findings(.down, .silent, .cutOff, .transfer, of: election.member ?? "", during: around)
         guard ownFaults.allSatisfy(Self.isMomentary) else { return false }
         // Behind a cut or in a pause it cannot reach the others.
-        return cause == .overload || cause == .slowDisk || suspect.span.upperBound - election.until <= 3_000
+        return cause == .overload || cause == .slowDisk || suspect.span.upperBound.since(election.until) <= .seconds(3)
     }
 
     /// In an election, the members learn of the new leader at different times.

@@ -36,21 +36,21 @@ struct FindingList {
         switch next.kind {
         case .election, .transfer, .change, .omission, .stopSignal: false
         // Two files may report one start.
-        case .restart: abs(next.from - last.from) <= 1_000
-        case .gap, .noPath, .defragmentation, .snapshot: next.from - last.until <= 1_500
-        case .slowReads, .slowCalls: next.from - last.until <= 2_000 && last.from - next.until <= 2_000
-        case .slowWrites, .failedCalls, .diskFull: next.from - last.until <= 6_000
+        case .restart: next.from.since(last.from).magnitude <= .seconds(1)
+        case .gap, .noPath, .defragmentation, .snapshot: next.from.since(last.until) <= .milliseconds(1_500)
+        case .slowReads, .slowCalls: next.from.since(last.until) <= .seconds(2) && last.from.since(next.until) <= .seconds(2)
+        case .slowWrites, .failedCalls, .diskFull: next.from.since(last.until) <= .seconds(6)
         // A harmless fsync must not lengthen the time of a stall.
-        case .slowFsync: next.isHarm == last.isHarm && next.from - last.until <= 6_000
+        case .slowFsync: next.isHarm == last.isHarm && next.from.since(last.until) <= .seconds(6)
         // Measurements come every five seconds, and one may be good between two bad ones.
         case .slowCommit, .slowLinks, .slowApplies, .lateHeartbeats, .compaction, .logError, .failedWrites,
             .refusedCalls:
-            next.from - last.until <= 12_000
-        case .stalledReads: next.from - last.until <= StalledRead.limitMilliseconds + 500
+            next.from.since(last.until) <= .seconds(12)
+        case .stalledReads: next.from.since(last.until).milliseconds <= StalledRead.limitMilliseconds + 500
         // A state continues in the next file, or after a poll that saw something else.
         case .noAnswer, .down, .silent, .unseen, .cutOff, .noLeader, .noSpace, .corrupt, .nearlyFull, .clocks,
             .unreached, .failedCheck, .loginRefused:
-            next.from - last.until <= (last.isOver ? 1_000 : 12_000)
+            next.from.since(last.until).milliseconds <= (last.isOver ? 1_000 : 12_000)
         }
     }
 }

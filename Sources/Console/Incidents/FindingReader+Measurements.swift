@@ -33,7 +33,7 @@ extension FindingReader {
             add(.noPath, name(echo.node), echo.span, "packets between the recorder and \(name(echo.node)) were lost")
         }
         for stall in measurements.stalls ?? [] {
-            let length = stall.until - stall.from
+            let length = stall.until.since(stall.from).milliseconds
             let text = "clients of \(name(stall.node)) waited up to \(Format.span(milliseconds: length)) for a call"
             add(.slowCalls, name(stall.node), stall.from...stall.until, milliseconds: length, text)
         }
@@ -49,7 +49,7 @@ extension FindingReader {
     private mutating func read(_ read: TimedRead) {
         guard !read.isAnswered || read.milliseconds >= Levels.slowReads.duration.milliseconds else { return }
         let member = name(read.node)
-        let recent = (sluggishReads[read.node] ?? []).filter { read.at - $0.at <= 5_000 }.suffix(16) + [read]
+        let recent = (sluggishReads[read.node] ?? []).filter { read.at.since($0.at) <= .seconds(5) }.suffix(16) + [read]
         sluggishReads[read.node] = Array(recent)
         let isHarm = !read.isAnswered || read.milliseconds >= Levels.harmfulRead.milliseconds
         guard isHarm || recent.count >= Levels.slowReads.count else { return }
@@ -136,12 +136,12 @@ extension FindingReader {
             default: (Thresholds.roundTrip, "a round trip from \(member) to a peer")
             }
         guard let longest = histogram?.longest, longest.least >= limit.microseconds else { return }
-        let start = min(span.lowerBound, span.upperBound.advanced(byMilliseconds: Int64(-longest.least / 1_000)))
+        let start = min(span.lowerBound, span.upperBound.later(by: .milliseconds(Int64(-longest.least / 1_000))))
         let text = "\(what) took \(longest.text)"
         list.add(Finding(kind, member, from: start, until: span.upperBound, figure: Int64(longest.least), text))
     }
 }
 
 extension MetricsSample {
-    var span: TimeRange { at.advanced(byMilliseconds: -spanMilliseconds)...at }
+    var span: TimeRange { at.earlier(by: .milliseconds(spanMilliseconds))...at }
 }

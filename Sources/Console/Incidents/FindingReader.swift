@@ -6,12 +6,12 @@ import QuarterdeckMonitoring
 /// Turns the lines of a recording into findings. It judges members by `ClusterState.verdict`, as the screens do.
 struct FindingReader {
     /// In every election, some members know the new leader a poll later than others.
-    private static let shortestCutMilliseconds: Int64 = 2_000
+    private static let shortestCut: TimeSpan = .seconds(2)
     /// Counts over a longer time, such as the first ones after an outage, do not show when anything happened.
     static let longestSampleMilliseconds: Int64 = 60_000
 
     /// A recorder writes a line every five seconds.
-    static let silenceMilliseconds: Int64 = 8_000
+    static let silenceLimit: TimeSpan = .seconds(8)
 
     var list = FindingList()
     private(set) var timeline = ProblemTimeline()
@@ -36,14 +36,14 @@ struct FindingReader {
     var findings: [Finding] {
         let standing = runs.examined(list.all.indices.filter { !retracted.contains($0) }.map { list.all[$0] })
         let lasting = standing.filter {
-            $0.kind != .cutOff || $0.until - $0.from >= FindingReader.shortestCutMilliseconds || !$0.isOver
+            $0.kind != .cutOff || $0.until.since($0.from) >= FindingReader.shortestCut || !$0.isOver
         }
         return (lasting + terms.sorted { $0.key < $1.key }.flatMap(\.value)).byStart
     }
 
     mutating func read(_ recorded: RecordedEvent) {
         // Format 2 has no lines about the recorder's pauses.
-        if let last = lastLine, cluster?.periodMilliseconds == 5_000, recorded.at - last > Self.silenceMilliseconds {
+        if let last = lastLine, cluster?.periodMilliseconds == 5_000, recorded.at.since(last) > Self.silenceLimit {
             list.add(Finding(.gap, nil, from: last, until: recorded.at, Finding.unexplainedGap))
         }
         lastLine = recorded.at
@@ -61,7 +61,7 @@ struct FindingReader {
         case .logs(let lines): for line in lines { read(line) }
         case .stalledReads(let reads):
             for read in reads {
-                let until = read.askedAt.advanced(byMilliseconds: StalledRead.limitMilliseconds)
+                let until = read.askedAt.later(by: .milliseconds(StalledRead.limitMilliseconds))
                 list.add(
                     Finding(
                         .stalledReads, name(read.node), from: read.askedAt, until: until,
@@ -214,7 +214,7 @@ struct FindingReader {
         case .snapshotInstalled:
             addSnapshot(to: member, during: min(event.at, snapshots[member] ?? event.at)...event.at)
         case .diskStuck(let span), .diskRecovered(let span):
-            let start = event.at.advanced(byMilliseconds: -span.milliseconds),
+            let start = event.at.earlier(by: .milliseconds(span.milliseconds)),
                 text = "fsync on \(member) took at least \(Format.span(milliseconds: span.milliseconds))"
             list.add(Finding(.slowFsync, member, from: start, until: event.at, figure: span.microseconds, text))
         default: break
@@ -238,7 +238,7 @@ struct FindingReader {
         case .defragmentationStart: defragmentations[source] = line.at
         case .defragmentationEnd:
             guard let start = defragmentations.removeValue(forKey: source), start <= line.at else { return }
-            addDefragmentation(of: source, during: start...line.at, milliseconds: line.at - start)
+            addDefragmentation(of: source, during: start...line.at, milliseconds: line.at.since(start).milliseconds)
         case .snapshot: addSnapshot(to: source, during: line.at...line.at)
         case nil: if line.level >= .error { add(.logError, "\(source) logged: \(text)") }
         }

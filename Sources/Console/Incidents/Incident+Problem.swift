@@ -29,7 +29,7 @@ extension Incident {
     private func isRecent(_ episode: ProblemEpisode) -> Bool {
         // Connections outlive their certificate, so the harm can begin long after it has expired.
         if episode.rule == .certificateExpires, episode.isCritical { return true }
-        return span.lowerBound - episode.from <= Self.freshMilliseconds
+        return span.lowerBound.since(episode.from).milliseconds <= Self.freshMilliseconds
     }
 
     /// A problem that has a corresponding kind of finding needs that finding. Findings are corrected for the

@@ -36,7 +36,7 @@ struct Incident {
             let lead = finding.kind == .restart ? freshMilliseconds : 2_000
             // The return of a member ends the incident of its absence, however long that was.
             if let absence = absences[finding.member],
-                (-lead...chainMilliseconds).contains(finding.from - absence.until)
+                (-lead...chainMilliseconds).contains(finding.from.since(absence.until).milliseconds)
             {
                 place = absence.place
                 incidents[place].add(finding)
@@ -75,26 +75,26 @@ struct Incident {
         let alike: [Finding.Kind] = [.slowReads, .slowCalls, .slowFsync, .slowWrites, .refusedCalls]
         for index in incidents.indices {
             let span = incidents[index].span
-            guard span.lowerBound - degradation.from <= chainMilliseconds,
-                degradation.from - span.upperBound <= chainMilliseconds,
-                degradation.from - span.lowerBound <= freshMilliseconds, degradation.until >= span.lowerBound
+            guard span.lowerBound.since(degradation.from).milliseconds <= chainMilliseconds,
+                degradation.from.since(span.upperBound).milliseconds <= chainMilliseconds,
+                degradation.from.since(span.lowerBound).milliseconds <= freshMilliseconds, degradation.until >= span.lowerBound
             else { continue }
             let main = incidents[index].main
             if alike.contains(main.kind) {
                 incidents[index].span = span.lowerBound...max(span.upperBound, degradation.until)
                 return
             }
-            if main.isHarm, degradation.until - span.upperBound <= lagMilliseconds { return }
+            if main.isHarm, degradation.until.since(span.upperBound).milliseconds <= lagMilliseconds { return }
         }
         incidents.append(Incident(degradation))
     }
 
     private func isContinued(by finding: Finding) -> Bool {
-        let age = finding.from - span.lowerBound
-        guard age <= Self.longestMilliseconds, finding.from - span.upperBound <= Self.chainMilliseconds
+        let age = finding.from.since(span.lowerBound).milliseconds
+        guard age <= Self.longestMilliseconds, finding.from.since(span.upperBound).milliseconds <= Self.chainMilliseconds
         else { return false }
         return age <= Self.freshMilliseconds
-            || finding.from - findings[findings.count - 1].from <= Self.chainMilliseconds
+            || finding.from.since(findings[findings.count - 1].from).milliseconds <= Self.chainMilliseconds
     }
 
     /// Its time in lists and titles. Metrics place an event only within five seconds, so other findings come first.
@@ -102,9 +102,9 @@ struct Incident {
 
     /// The time that its report examines.
     var onset: TimeRange {
-        let limit = span.lowerBound.advanced(byMilliseconds: Self.longestMilliseconds)
+        let limit = span.lowerBound.later(by: .milliseconds(Self.longestMilliseconds))
         let starts = findings.map(\.from).filter { $0 <= limit }
-        let end = (starts.max() ?? span.lowerBound).advanced(byMilliseconds: Self.freshMilliseconds)
+        let end = (starts.max() ?? span.lowerBound).later(by: .milliseconds(Self.freshMilliseconds))
         return span.lowerBound...min(span.upperBound, end)
     }
 

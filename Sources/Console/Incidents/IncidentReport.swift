@@ -192,7 +192,7 @@ struct IncidentReport {
         var lines =
             findings.of(.noSpace).map { "Every put was refused, \(times($0))." }
             + findings.of(.corrupt).map { "Every write was refused, \(times($0))." }
-        lines += findings.of(.noLeader).filter { $0.until - $0.from >= 1_000 || !$0.isOver }.map {
+        lines += findings.of(.noLeader).filter { $0.until.since($0.from) >= .seconds(1) || !$0.isOver }.map {
             "Writes waited for a leader, \(times($0))."
         }
         let gaps = findings.of(.election).filter { $0.figure > 0 }
@@ -208,7 +208,7 @@ struct IncidentReport {
         let stalls = Dictionary(grouping: findings.of(.stalledReads)) { $0.member ?? "" }
         for (member, stalls) in stalls.sorted(by: { $0.key < $1.key })
         where !findings.of(.down).contains(where: { $0.member == member }) {
-            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + ($1.until - $1.from) })
+            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + $1.until.since($1.from).milliseconds })
             lines.append(
                 "Linearizable reads through \(member) got no answer for about \(total), "
                     + "from \(time(stalls[0].from)) on."
@@ -279,8 +279,8 @@ struct IncidentReport {
             after = history.incidents.first { $0.span.lowerBound > moment }
         let nearest = Report.Section("The nearest incidents", [before, after].compactMap(\.self).map { line($0.main) })
         guard
-            history.span.overlaps(moment...moment.advanced(byMilliseconds: 60_000))
-                || history.span.contains(moment.advanced(byMilliseconds: -60_000))
+            history.span.overlaps(moment...moment.later(by: .minutes(1)))
+                || history.span.contains(moment.earlier(by: .minutes(1)))
         else {
             let summary =
                 "Nothing was recorded at that time. "
@@ -326,7 +326,7 @@ struct IncidentReport {
             return (recorded.at, state)
         }
         guard let before = states.last(where: { $0.at <= gap.from })?.state,
-            let after = states.first(where: { $0.at - gap.until >= 5_000 })?.state
+            let after = states.first(where: { $0.at.since(gap.until) >= .seconds(5) })?.state
         else { return ["The start times and terms before and after it are not known."] }
         var starts = MemberStarts()
         _ = starts.read(before, at: gap.from)

@@ -15,9 +15,9 @@ struct ProblemTimeline {
     }
 
     /// States are five seconds apart, and one may be good between two slow ones.
-    private static let slackMilliseconds: Int64 = 12_000
+    private static let slack: TimeSpan = .seconds(12)
     /// A slowdown keeps its text from this age on. Its last values would only show the recovery.
-    private static let settledMilliseconds: Int64 = 10_000
+    private static let settleTime: TimeSpan = .seconds(10)
     /// These rules describe a risk or count past events, so they do not name an incident.
     private static let ignoredRules: Set<Alert.Rule> = [
         .badRelease, .neverCompacted, .versions, .databaseGrows, .fragmentedDatabase, .backup, .leaderChanges,
@@ -50,14 +50,14 @@ struct ProblemTimeline {
     @discardableResult
     mutating func add(_ next: ProblemEpisode) -> Int {
         guard let index = newest[Identity(next)], !episodes[index].isOver || next.isDegradation,
-            next.from - episodes[index].until <= Self.slackMilliseconds
+            next.from.since(episodes[index].until) <= Self.slack
         else {
             newest[Identity(next)] = episodes.count
             episodes.append(next)
             return episodes.count - 1
         }
         let last = episodes[index]
-        let isSettled = last.isDegradation && next.from - last.from > Self.settledMilliseconds
+        let isSettled = last.isDegradation && next.from.since(last.from) > Self.settleTime
         var joined = isSettled ? last : next
         joined.from = last.from
         joined.until = max(last.until, next.until)

@@ -37,7 +37,7 @@ package struct RecordedHistory {
         for summary in summaries {
             var gap = summary.findings.first { $0.kind == .gap && $0.from < summary.start }?.span
             // A damaged file leaves a gap, too. A console's recording has no lines while nothing changes.
-            if let lastEnd, header.logs != nil, summary.start - lastEnd > FindingReader.silenceMilliseconds {
+            if let lastEnd, header.logs != nil, summary.start.since(lastEnd) > FindingReader.silenceLimit {
                 list.add(Finding(.gap, nil, from: lastEnd, until: summary.start, Finding.unexplainedGap))
                 gap = lastEnd...summary.start
             }
@@ -120,9 +120,9 @@ package struct RecordedHistory {
     /// The incident that began nearest to the moment, or else the newest one that still lasted.
     func incident(near moment: Moment) -> Incident? {
         // Lists show whole seconds.
-        if let named = incidents.first(where: { (0..<1_000).contains($0.start - moment) }) { return named }
+        if let named = incidents.first(where: { (0..<1_000).contains($0.start.since(moment).milliseconds) }) { return named }
         func distance(_ incident: Incident) -> Int64 {
-            max(0, incident.onset.lowerBound - moment, moment - incident.onset.upperBound)
+            max(0, incident.onset.lowerBound.since(moment).milliseconds, moment.since(incident.onset.upperBound).milliseconds)
         }
         let candidates = incidents.filter {
             $0.span.widened(before: Self.nearMilliseconds, after: Self.nearMilliseconds).contains(moment)

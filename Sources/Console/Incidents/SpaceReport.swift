@@ -5,7 +5,7 @@ import QuarterdeckMonitoring
 struct SpaceReport {
     private static let dayMilliseconds: Int64 = 86_400_000
     /// The file grows in steps, so a shorter time gives no rate.
-    private static let shortestMilliseconds: Int64 = 60_000
+    private static let shortestSpan: TimeSpan = .minutes(1)
     /// The store's own bytes for a version: its revision, the numbers of its key, and its place in a page.
     private static let overheadBytes: Int64 = 50
     private static let rows = 5
@@ -18,7 +18,7 @@ struct SpaceReport {
 
     init(_ history: RecordedHistory, zone: ZoneRules) {
         (name, self.zone) = (history.header.cluster.name, zone)
-        let day = history.summaries.filter { history.span.upperBound - $0.end < SpaceReport.dayMilliseconds }, all = day.flatMap(\.sizes)
+        let day = history.summaries.filter { history.span.upperBound.since($0.end).milliseconds < SpaceReport.dayMilliseconds }, all = day.flatMap(\.sizes)
         // Members differ a little, and the largest one may be away.
         let shrunk = all.indices.dropFirst().last { all[$0].bytes < all[$0 - 1].bytes * 9 / 10 }
         sizes = Array(all[(shrunk ?? 0)...])
@@ -59,19 +59,19 @@ struct SpaceReport {
     // MARK: The forecast
 
     private var forecast: String {
-        guard let first = sizes.first, let now = sizes.last, now.at - first.at >= SpaceReport.shortestMilliseconds else { return "The recording is too short for a rate." }
+        guard let first = sizes.first, let now = sizes.last, now.at.since(first.at) >= SpaceReport.shortestSpan else { return "The recording is too short for a rate." }
         // Without compactions the part in use grows steadily, and fills the free pages first. With them it rises and falls, and only the file shows the trend.
         // The quota of Quarterdeck's engine does not limit the file, which may show an old peak.
         let goesByFile = wasCompacted && now.isQuotaOnUsedBytes != true
         let (before, after) = goesByFile ? (first.bytes, now.bytes) : (first.usedBytes ?? first.bytes, now.usedBytes ?? now.bytes)
-        let span = Format.span(milliseconds: now.at - first.at)
+        let span = Format.span(now.at.since(first.at))
         guard after > before else { return "It has not grown in the last \(span)." }
         let growth = "It grew by \(bytes(after - before)) in the last \(span)."
         guard let quota else { return "\(growth) Its quota is not known." }
         guard now.limitedBytes < quota else { return "\(growth) The quota is used up." }
-        let left = Double(quota - after) / Double(after - before) * Double(now.at - first.at)
+        let left = Double(quota - after) / Double(after - before) * Double(now.at.since(first.at).milliseconds)
         guard left < 365 * Double(SpaceReport.dayMilliseconds) else { return "\(growth) At that rate the quota lasts for more than a year." }
-        let full = now.at.advanced(byMilliseconds: Int64(left))
+        let full = now.at.later(by: .milliseconds(Int64(left)))
         return "\(growth) At that rate the quota is full in \(Format.span(milliseconds: Int64(left))), at about \(Format.dayAndClock(full, zone: zone).dropLast(3))."
     }
 

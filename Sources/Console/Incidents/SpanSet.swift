@@ -3,12 +3,12 @@ import QuarterdeckModel
 typealias TimeRange = ClosedRange<Moment>
 
 extension ClosedRange<Moment> {
-    var milliseconds: Int64 { upperBound - lowerBound }
+    var milliseconds: Int64 { upperBound.since(lowerBound).milliseconds }
 
     /// Both figures are milliseconds.
     func widened(before: Int64 = 0, after: Int64 = 0) -> TimeRange {
-        let start = lowerBound.advanced(byMilliseconds: -before)
-        return start...Swift.max(start, upperBound.advanced(byMilliseconds: after))
+        let start = lowerBound.earlier(by: .milliseconds(before))
+        return start...Swift.max(start, upperBound.later(by: .milliseconds(after)))
     }
 
     func joined(with other: TimeRange) -> TimeRange {
@@ -24,7 +24,7 @@ struct SpanSet {
     /// - Parameter slackMilliseconds: spans that are this close become one.
     init(_ all: [TimeRange] = [], slackMilliseconds: Int64 = 0) {
         for span in all.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-            if let last = spans.last, span.lowerBound - last.upperBound <= slackMilliseconds {
+            if let last = spans.last, span.lowerBound.since(last.upperBound).milliseconds <= slackMilliseconds {
                 spans[spans.count - 1] = last.joined(with: span)
             } else {
                 spans.append(span)

@@ -20,7 +20,7 @@ struct Spell {
     /// Fewer and shorter delays happen on any busy machine.
     private static let leastCount = 3
     static let leastMilliseconds: Int64 = 400
-    private static let catchUpMilliseconds: Int64 = 800
+    private static let catchUpTime: TimeSpan = .milliseconds(800)
 
     var member: String
     var kind: Kind
@@ -71,13 +71,13 @@ struct Spell {
         let signs = answers + reads + lines + (evidence.answers[member] ?? [])
         // A stopped process may have answered the poll that was under way.
         let first =
-            signs.filter { span.contains($0) && $0 - span.lowerBound > slowMilliseconds }.min() ?? span.upperBound
+            signs.filter { span.contains($0) && $0.since(span.lowerBound).milliseconds > slowMilliseconds }.min() ?? span.upperBound
         if span.milliseconds < TimedRead.limitMilliseconds {
             return echoes.count < leastCount ? .hesitation : .sluggish
         }
-        if span.upperBound - first <= catchUpMilliseconds, first - span.lowerBound >= TimedRead.limitMilliseconds {
+        if span.upperBound.since(first) <= catchUpTime, first.since(span.lowerBound).milliseconds >= TimedRead.limitMilliseconds {
             return .standstill
         }
-        return 10 * (first - span.lowerBound) >= 6 * span.milliseconds ? .hesitation : .sluggish
+        return 10 * first.since(span.lowerBound).milliseconds >= 6 * span.milliseconds ? .hesitation : .sluggish
     }
 }

@@ -23,7 +23,7 @@ extension Evidence {
         return lateAnswers(through: name, during: cut.span.widened(after: -1_500)).count >= 2
             || hearsLeaderAndWaits(name, during: cut.span)
             // A member behind a cut misses its leader within two election timeouts.
-            || findings(.slowReads, of: name, during: cut.from...cut.from).contains { cut.from - $0.from >= 4_500 }
+            || findings(.slowReads, of: name, during: cut.from...cut.from).contains { cut.from.since($0.from) >= .milliseconds(4_500) }
     }
 
     /// The reads that a member has answered late. Behind a cut, a member answers none.

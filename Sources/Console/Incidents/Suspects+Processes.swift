@@ -11,7 +11,7 @@ extension Evidence {
         var isUnseen: Bool
 
         /// The time in which its last lines and its hand-over must be.
-        var lastMoments: TimeRange { span.lowerBound.advanced(byMilliseconds: -10_000)...span.upperBound }
+        var lastMoments: TimeRange { span.lowerBound.earlier(by: .seconds(10))...span.upperBound }
     }
 
     private var absences: [Absence] {
@@ -69,7 +69,7 @@ extension Evidence {
     var endedProcesses: [Suspect] {
         let all = absences
         let names = Set(all.map(\.member))
-        let isInTurn = zip(all, all.dropFirst()).allSatisfy { $1.span.lowerBound - $0.span.upperBound >= -2_000 }
+        let isInTurn = zip(all, all.dropFirst()).allSatisfy { $1.span.lowerBound.since($0.span.upperBound).milliseconds >= -2_000 }
         let isRolling =
             isInTurn && names.count == all.count && names.count > 1
             && (names.count == members.count || all.contains { cleanStop($0) != nil })

@@ -84,9 +84,9 @@ package struct SourceLineReader {
     /// The collector's time has a zone. etcd's own is exact, unless it has whole seconds.
     private static func time(own: Moment?, collectors: Moment?) -> Moment? {
         guard let own, let collectors, own.milliseconds % 1_000 != 0 else { return collectors ?? own }
-        let distance = collectors - own
+        let distance = collectors.since(own).milliseconds
         let zones = (distance + distance.signum() * zoneMilliseconds / 2) / zoneMilliseconds
-        return own.advanced(byMilliseconds: abs(zones) <= 26 * 4 ? zones * zoneMilliseconds : 0)
+        return own.later(by: .milliseconds(abs(zones) <= 26 * 4 ? zones * zoneMilliseconds : 0))
     }
 
     private func entries(

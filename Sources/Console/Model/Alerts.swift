@@ -115,7 +115,7 @@ package struct CertificateDates: Hashable, Codable, Sendable {
 
     /// A month ahead, and a week; later for certificates that live so short that they are renewed later than that.
     package func alert(at now: Moment) -> Alert? {
-        let (left, life, day) = (notAfter - now, max(0, notAfter - notBefore), Int64(86_400_000))
+        let (left, life, day) = (notAfter.since(now).milliseconds, max(0, notAfter.since(notBefore).milliseconds), Int64(86_400_000))
         guard left < min(30 * day, life / 4) || now < notBefore else { return nil }
         let reason =
             now < notBefore

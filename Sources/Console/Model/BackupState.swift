@@ -87,7 +87,7 @@ extension BackupState {
         if let full, full.proof == .failed {
             return Alert(
                 .backup, .critical, since: full.at,
-                reason: "The backup of \(Format.age(milliseconds: now - full.at)) ago failed its proof: \(full.reason ?? "it cannot be restored").",
+                reason: "The backup of \(Format.age(now.since(full.at))) ago failed its proof: \(full.reason ?? "it cannot be restored").",
                 remedy: "Look at its target, and make a new one: quarterdeck backup now.")
         }
         if deltasProof == .failed {
@@ -95,20 +95,20 @@ extension BackupState {
                 .backup, .critical, since: deltasProvenAt ?? heardAt, reason: "The deltas of the backup failed their proof: only full backups can be relied on.",
                 remedy: "Look at the log of quarterdeck backup run.")
         }
-        if isRunning, now - heardAt > BackupState.patienceMilliseconds {
+        if isRunning, now.since(heardAt).milliseconds > BackupState.patienceMilliseconds {
             return Alert(
-                .backup, .critical, since: heardAt, reason: "The backup has not reported for \(Format.age(milliseconds: now - heardAt)).",
+                .backup, .critical, since: heardAt, reason: "The backup has not reported for \(Format.age(now.since(heardAt))).",
                 remedy: "Start quarterdeck backup run again: it continues where it ended.")
         }
-        if let failure, now - failure.since > BackupState.patienceMilliseconds {
+        if let failure, now.since(failure.since).milliseconds > BackupState.patienceMilliseconds {
             return Alert(
-                .backup, .warning, since: failure.since, reason: "The backup fails for \(Format.age(milliseconds: now - failure.since)): \(failure.reason).",
+                .backup, .warning, since: failure.since, reason: "The backup fails for \(Format.age(now.since(failure.since))): \(failure.reason).",
                 remedy: "It tries again by itself; nothing is lost while the cluster keeps its history.")
         }
-        if let full, let every = fullEveryMilliseconds, now - full.at > every + every / 4 + BackupState.patienceMilliseconds {
+        if let full, let every = fullEveryMilliseconds, now.since(full.at).milliseconds > every + every / 4 + BackupState.patienceMilliseconds {
             return Alert(
-                .backup, .warning, since: full.at.advanced(byMilliseconds: every),
-                reason: "The last full backup is \(Format.age(milliseconds: now - full.at)) old; there should be one every \(Format.age(milliseconds: every)).",
+                .backup, .warning, since: full.at.later(by: .milliseconds(every)),
+                reason: "The last full backup is \(Format.age(now.since(full.at))) old; there should be one every \(Format.age(milliseconds: every)).",
                 remedy: "Look at the log of quarterdeck backup run.")
         }
         return nil
@@ -127,6 +127,6 @@ extension BackupState {
             case .notCompared?: "not compared"
             case nil: "being proven"
             }
-        return "backup \(Format.age(milliseconds: now - last)) ago, \(proof)"
+        return "backup \(Format.age(now.since(last))) ago, \(proof)"
     }
 }

@@ -43,12 +43,6 @@ public struct Moment: Hashable, Comparable, Sendable {
         let (sum, overflow) = microseconds.addingReportingOverflow(count)
         return Moment(microseconds: overflow ? (count < 0 ? .min : .max) : sum)
     }
-
-    /// In milliseconds. New code uses `since`.
-    public static func - (a: Moment, b: Moment) -> Int64 { a.milliseconds - b.milliseconds }
-    public func advanced(byMilliseconds n: Int64) -> Moment {
-        adding(microseconds: Moment(milliseconds: n).microseconds)
-    }
 }
 
 extension Moment: Codable {

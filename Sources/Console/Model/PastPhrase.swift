@@ -29,7 +29,7 @@ package enum PastPhrase: Hashable, Sendable {
     /// The moment that a text names, in a recording that ends at `end`.
     package static func moment(_ text: String, now: Moment, end: Moment, zone: ZoneRules) throws(NotATime) -> Moment {
         // The minute in which the recording ends belongs to it.
-        switch try recognize(text, now: now, latest: min(now, end.advanced(byMilliseconds: 60_000)), zone: zone) {
+        switch try recognize(text, now: now, latest: min(now, end.later(by: .minutes(1))), zone: zone) {
         case .time(let moment): return moment
         case .now: return now
         default:
@@ -54,7 +54,7 @@ package enum PastPhrase: Hashable, Sendable {
             return number > 0 ? .revision(Revision(number)) : .back(-number)
         }
         if let moment = try clock(text[...], now: latest ?? now, zone: zone) { return .time(moment) }
-        return Written.milliseconds(text).map { .time(now.advanced(byMilliseconds: -$0)) }
+        return Written.milliseconds(text).map { .time(now.earlier(by: .milliseconds($0))) }
     }
 
     /// `48102`, `-500`, `48,102`, `48.102`, `48'102`, `48_102`: separators have to make groups of three digits. Otherwise the text may be a date.
@@ -113,7 +113,7 @@ package enum PastPhrase: Hashable, Sendable {
         // Some zones skip or repeat midnight.
         if rest.isEmpty, !isRelative { return zone.candidates(for: start).first { zone.reading(at: $0) >= start } }
         guard let time = timeOfDay(rest) else { return nil }
-        return try resolve(start.advanced(byMilliseconds: time), now: now, zone: zone)
+        return try resolve(start.later(by: .milliseconds(time)), now: now, zone: zone)
     }
 
     /// Removes `z`, `utc`, `+01`, `-0330`, `+01:00` or `utc+01:00` from the end. nil: the text has no offset.
@@ -179,9 +179,9 @@ package enum PastPhrase: Hashable, Sendable {
         var text = text
         let zone = takeOffset(from: &text) ?? zone
         guard let time = timeOfDay(text) else { return nil }
-        let today = midnight(daysAgo: 0, now, zone).advanced(byMilliseconds: time)
+        let today = midnight(daysAgo: 0, now, zone).later(by: .milliseconds(time))
         let hasPassed = today <= zone.reading(at: now) || zone.moments(showing: today).contains { $0 <= now }
         let start = midnight(daysAgo: hasPassed ? 0 : 1, now, zone)
-        return try resolve(start.advanced(byMilliseconds: time), now: now, zone: zone)
+        return try resolve(start.later(by: .milliseconds(time)), now: now, zone: zone)
     }
 }

@@ -19,14 +19,14 @@ package struct ZoneRules: Hashable, Sendable, ExpressibleByIntegerLiteral {
     package func offsetSeconds(at moment: Moment) -> Int { rule(moment) }
 
     /// The reading of the zone's clocks, as the moment at which a clock in UTC shows the same.
-    func reading(at moment: Moment) -> Moment { moment.advanced(byMilliseconds: Int64(rule(moment)) * 1_000) }
+    func reading(at moment: Moment) -> Moment { moment.later(by: .milliseconds(Int64(rule(moment)) * 1_000)) }
 
     /// The moments that a reading would mean with each offset that is in use around it, oldest first.
     func candidates(for reading: Moment) -> [Moment] {
         // An offset is at most a day.
         let hours: ClosedRange<Int64> = -25...25
-        let offsets = Set(hours.map { rule(reading.advanced(byMilliseconds: $0 * 3_600_000)) })
-        return offsets.map { reading.advanced(byMilliseconds: Int64($0) * -1_000) }.sorted()
+        let offsets = Set(hours.map { rule(reading.later(by: .milliseconds($0 * 3_600_000))) })
+        return offsets.map { reading.later(by: .milliseconds(Int64($0) * -1_000)) }.sorted()
     }
 
     /// The moments with a reading, oldest first: two if the clocks were set back, and none if they skipped it.

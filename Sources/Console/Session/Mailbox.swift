@@ -188,5 +188,5 @@ extension CommandRunner {
     package var recordingFolder: RecordingFolder? { nil }
     package func takeSuccessor() -> OpenedCluster? { nil }
     package func now() -> Moment { Clock.now() }
-    package func nanoseconds(until moment: Moment) -> Int64 { max(0, moment - Clock.now()) * 1_000_000 }
+    package func nanoseconds(until moment: Moment) -> Int64 { max(0, moment.since(Clock.now()).milliseconds) * 1_000_000 }
 }

@@ -15,9 +15,9 @@ struct RevisionClock {
     private var sightings: [Sighting] = []
     private static let limit = 8_192
     /// If a revision was created between two observations that are further apart than this, its time is too inexact to show.
-    private static let blurMilliseconds: Int64 = 2_000
+    private static let blur: TimeSpan = .seconds(2)
     /// The console polls each second, so a longer time without an observation is a pause or an outage.
-    private static let pauseMilliseconds: Int64 = 5_000
+    private static let pauseLength: TimeSpan = .seconds(5)
     private var resumedAt: Moment?
 
     mutating func saw(_ revision: Revision, at moment: Moment) {
@@ -25,7 +25,7 @@ struct RevisionClock {
             sightings.append(Sighting(revision: revision, at: moment))
             return
         }
-        if moment - last.at > Self.pauseMilliseconds { resumedAt = moment }
+        if moment.since(last.at) > Self.pauseLength { resumedAt = moment }
         if revision == last.revision {
             // The same revision is still the newest one. Keep its first observation, and move the last one.
             if sightings.count > 1, sightings[sightings.count - 2].revision == revision {
@@ -34,7 +34,7 @@ struct RevisionClock {
                 sightings.append(Sighting(revision: revision, at: moment))
             }
         } else if revision > last.revision {
-            let isLate = resumedAt.map { moment - $0 < 1_000 } ?? false
+            let isLate = resumedAt.map { moment.since($0) < .seconds(1) } ?? false
             sightings.append(Sighting(revision: revision, at: moment, isLate: isLate))
         }
         if sightings.count > RevisionClock.limit {
@@ -64,8 +64,8 @@ struct RevisionClock {
         let before = sightings[next - 1]
         var detail: String?
         if next == sightings.count {
-            if moment - before.at > Self.pauseMilliseconds { detail = "this console last saw \(text(before))" }
-        } else if sightings[next].revision != before.revision, sightings[next].at - before.at > Self.pauseMilliseconds {
+            if moment.since(before.at) > Self.pauseLength { detail = "this console last saw \(text(before))" }
+        } else if sightings[next].revision != before.revision, sightings[next].at.since(before.at) > Self.pauseLength {
             detail = "not exact: this console saw \(text(before)), then \(text(sightings[next]))"
         }
         return .done(revision: before.revision, detail: detail)
@@ -77,6 +77,6 @@ struct RevisionClock {
         let low = sightings.partitioningIndex { $0.revision >= revision }
         guard low > 0, low < sightings.count, !sightings[low].isLate else { return nil }
         let found = sightings[low].at
-        return found - sightings[low - 1].at <= RevisionClock.blurMilliseconds ? found : nil
+        return found.since(sightings[low - 1].at) <= RevisionClock.blur ? found : nil
     }
 }

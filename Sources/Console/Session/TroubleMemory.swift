@@ -13,7 +13,7 @@ struct TroubleMemory: Sendable {
     /// After a longer time without a look, the trouble may have ended and begun again.
     private static let lifeMilliseconds: Int64 = 25 * 3_600_000
     /// The file is written again after this time, also if no trouble has changed.
-    private static let saveMilliseconds: Int64 = 60_000
+    private static let saveInterval: TimeSpan = .minutes(1)
 
     private let path: String
     private var entries: [String: Entry]
@@ -30,8 +30,10 @@ struct TroubleMemory: Sendable {
             if entries.removeValue(forKey: cluster) != nil { hasChanged = true }
             return nil
         }
-        let known = entries[cluster].flatMap { $0.identity == health.identity && (0...TroubleMemory.lifeMilliseconds).contains(now - $0.seenAt.bounded) ? $0 : nil }
-        if let known, now - known.seenAt < TroubleMemory.saveMilliseconds { return known.since.bounded }
+        let known = entries[cluster].flatMap {
+            $0.identity == health.identity && (0...TroubleMemory.lifeMilliseconds).contains(now.since($0.seenAt.bounded).milliseconds) ? $0 : nil
+        }
+        if let known, now.since(known.seenAt) < TroubleMemory.saveInterval { return known.since.bounded }
         (entries[cluster], hasChanged) = (Entry(identity: health.identity, since: known?.since.bounded ?? now, seenAt: now), true)
         return entries[cluster]?.since
     }

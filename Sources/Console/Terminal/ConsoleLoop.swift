@@ -130,7 +130,7 @@ package final class ConsoleLoop {
     private func draw() {
         let start = Clock.monotonicNanoseconds()
         let used = Self.threadNanoseconds()
-        let lag = isLive ? min(mailbox.backlogMilliseconds, runner.now() - model.now) : 0
+        let lag = isLive ? min(mailbox.backlogMilliseconds, runner.now().since(model.now).milliseconds) : 0
         if !model.isSettled || model.world.lag.isBehind || lag >= ConsoleLag.limitMilliseconds {
             apply(.lag(milliseconds: lag))
         }
@@ -154,12 +154,12 @@ package final class ConsoleLoop {
     /// would seem silent.
     private func modelTime() -> Moment {
         let now = runner.now()
-        return min(now, max(model.now, now.advanced(byMilliseconds: -mailbox.backlogMilliseconds)))
+        return min(now, max(model.now, now.earlier(by: .milliseconds(mailbox.backlogMilliseconds))))
     }
 
     /// The model ticks each second. After a longer gap the whole process was stopped or starved, and got no data.
     private func notePause(until time: Moment) {
-        let gap = time - model.now - 1_000
+        let gap = time.since(model.now).milliseconds - 1_000
         guard gap >= ConsoleLag.limitMilliseconds, isLive else { return }
         carryOut(update(&model, .lag(milliseconds: gap), at: time))
     }

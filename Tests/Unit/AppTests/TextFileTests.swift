@@ -107,7 +107,7 @@ import Testing
     func aRecordingIsReadHoweverItWasSaved(saving: Int) throws {
         let start = Moment(milliseconds: 1_700_000_000_000)
         let header = RecordingHeader(program: "test", start: start, cluster: ClusterState(name: "Übung", kind: .playground))
-        let event = RecordedEvent(at: start.advanced(byMilliseconds: 1_000), event: .isCanaryOn(true))
+        let event = RecordedEvent(at: start.later(by: .seconds(1)), event: .isCanaryOn(true))
         let encoder = JSONEncoder()
         let text = try [encoder.encode(header), encoder.encode(event)].map { String(decoding: $0, as: UTF8.self) + "\n" }.joined()
         let (name, save) = Self.savings[saving]

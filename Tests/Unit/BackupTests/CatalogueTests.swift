@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct CatalogueTests {
     private static let start = Moment(milliseconds: 1_798_000_000_000)
-    private static func at(_ minutes: Int64) -> Moment { start.advanced(byMilliseconds: minutes * 60_000) }
+    private static func at(_ minutes: Int64) -> Moment { start.later(by: .milliseconds(minutes * 60_000)) }
     private static let line = Timeline(cluster: 0xabc, start: start)
 
     private static func full(_ revision: Int64, _ minutes: Int64, _ line: Timeline = line) -> BackupName { BackupName(line, .full(revision: revision), at: at(minutes), isSealed: false) }
@@ -21,9 +21,9 @@ import Testing
     @Test func aNameSaysWhatAFileHas() {
         for isSealed in [false, true] {
             for content in [BackupName.Content.full(revision: 48_102), .delta(from: 2, through: 1 << 61)] {
-                let name = BackupName(Self.line, content, at: Self.at(5).advanced(byMilliseconds: 1), isSealed: isSealed)
+                let name = BackupName(Self.line, content, at: Self.at(5).later(by: .milliseconds(1)), isSealed: isSealed)
                 #expect(BackupName(name.description) == name && BackupName.ofNote(name.note) == name)
-                #expect(name.at == Self.at(5).advanced(byMilliseconds: 1_000))
+                #expect(name.at == Self.at(5).later(by: .seconds(1)))
                 #expect(BackupName("x" + name.description) == nil && BackupName(name.description + ".part") == nil && BackupName(String(name.description.dropFirst())) == nil)
             }
         }
@@ -55,10 +55,10 @@ import Testing
     /// Two deltas of one second have the same time in their names, and the moment may be in the second one.
     @Test func aMomentWithinASecondNeedsAllOfThatSecond() throws {
         func delta(_ from: Int64, _ milliseconds: Int64) -> BackupName {
-            BackupName(Self.line, .delta(from: from, through: from), at: Self.at(1).advanced(byMilliseconds: milliseconds), isSealed: false)
+            BackupName(Self.line, .delta(from: from, through: from), at: Self.at(1).later(by: .milliseconds(milliseconds)), isSealed: false)
         }
         let names = [Self.full(10, 0), delta(11, 200), delta(12, 400), delta(13, 900), delta(14, 1_700), delta(15, 3_000)]
-        let plan = try Self.catalogue(names).plan(for: .time(Self.at(1).advanced(byMilliseconds: 600)), in: "here")
+        let plan = try Self.catalogue(names).plan(for: .time(Self.at(1).later(by: .milliseconds(600))), in: "here")
         #expect(plan.deltas == Array(names[1...4]))
     }
 
@@ -85,7 +85,7 @@ import Testing
 
     /// A writer takes a later start if another cluster with its ID has the timeline of that second.
     @Test func aTimelineWhoseStartIsAfterItsFilesIsRestored() throws {
-        let moved = Timeline(cluster: 0xabc, start: Self.start.advanced(byMilliseconds: 1_000))
+        let moved = Timeline(cluster: 0xabc, start: Self.start.later(by: .seconds(1)))
         let names = [Self.full(10, 0), Self.full(30, 0, moved)]
         let catalogue = Self.catalogue(names)
         for point in [RestorePoint.newest, .time(Self.start)] {

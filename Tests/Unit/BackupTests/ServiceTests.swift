@@ -254,7 +254,7 @@ private struct Model {
                 point, timeline: timeline?.description, from: target, coding: FileCoding(), to: scratch.file("f"), stop
             ).outcome.revision
         }
-        for point in [RestorePoint.newest, .revision(5), .time(Clock.now().advanced(byMilliseconds: 2_000))] {
+        for point in [RestorePoint.newest, .revision(5), .time(Clock.now().later(by: .seconds(2)))] {
             #expect("\(try #require(throws: (any Error).self) { try restore(point) })".contains("several clusters"))
         }
         #expect(try [timelines[0], timelines[1]].map { try restore(.newest, $0) } == [3, 5])
@@ -269,7 +269,7 @@ private struct Model {
             try await eventually("the next second") { made.name.at < Clock.now() }
             await bed.end()
         }
-        let later = Clock.now().advanced(byMilliseconds: 86_400_000)
+        let later = Clock.now().later(by: .minutes(1440))
         #expect(try Retention(milliseconds: 1_000, fulls: 1).excess(on: target, at: later, StopSign()).isEmpty)
         // A restore with other peer URLs gives the cluster another ID.
         let restored = try await Bed(port: (client: ports[0], peer: ports[2]))

@@ -20,7 +20,8 @@ import Testing
         init(_ kind: ClusterState.Kind = .attached) {
             let members = ([1, 2, 3] as [MemberID]).map {
                 MemberState(
-                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower, presence: .answers)
+                    id: $0, name: "n\($0.rawValue)", endpoint: "h", role: $0 == 1 ? .leader : .follower,
+                    presence: .answers)
             }
             cluster = ClusterState(name: "c", kind: kind, connection: .connected, members: members)
             cluster.members[0].term = 2
@@ -47,7 +48,7 @@ import Testing
             _ edit: (inout MetricsSample) -> Void = { _ in }
         ) {
             for _ in 0..<count {
-                now = now.advanced(byMilliseconds: seconds * 1_000)
+                now = now.later(by: .milliseconds(seconds * 1_000))
                 var sample = MetricsSample(node: 1, at: now, spanMilliseconds: seconds * 1_000)
                 sample.activity = MemberActivity()
                 edit(&sample)

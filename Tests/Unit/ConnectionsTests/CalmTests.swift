@@ -16,7 +16,7 @@ import Testing
         var trouble = TroubleHistory(Thresholds())
         var now = Moment(milliseconds: 1_000_000)
         for page in 0..<12 {
-            now = now.advanced(byMilliseconds: 5_000)
+            now = now.later(by: .seconds(5))
             var sample = MetricsSample(node: 1, at: now, spanMilliseconds: 5_000)
             sample.lateHeartbeats = page % 3 == 0 ? count : nil
             trouble.take(sample, history)

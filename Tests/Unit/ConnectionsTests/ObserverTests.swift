@@ -53,7 +53,7 @@ import Testing
 
     @Test func aClockThatIsSetBackStopsNoProbe() {
         let bench = console()
-        bench.cluster.now = bench.cluster.now.advanced(byMilliseconds: -10_000)
+        bench.cluster.now = bench.cluster.now.earlier(by: .seconds(10))
         bench.send(.time)
         bench.run(seconds: 3)
         #expect(bench.sent.count { if case .status = $0 { true } else { false } } >= 9)
@@ -63,7 +63,9 @@ import Testing
         let bench = console()
         bench.cluster.trouble.faults = [Fault(kind: "hang", member: 2)]
         bench.run(seconds: 8)
-        #expect(bench.shown?.members.prefix(2).allSatisfy { bench.cluster.now - $0.sampledAt! <= 1_100 } == true)
+        #expect(
+            bench.shown?.members.prefix(2).allSatisfy { bench.cluster.now.since($0.sampledAt!) <= .milliseconds(1_100) }
+                == true)
         #expect(bench.health.problems.first?.kind == .down(3))
     }
 
@@ -161,7 +163,7 @@ import Testing
                 // It was issued after the member's start.
                 cluster.editPeerCertificate = { [now = cluster.now] in
                     edit(&$0)
-                    $0.chain[0].notBefore = now.advanced(byMilliseconds: -1_000)
+                    $0.chain[0].notBefore = now.earlier(by: .seconds(1))
                 }
             }
             let health = bench.inspect()

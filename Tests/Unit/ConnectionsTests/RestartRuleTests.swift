@@ -44,7 +44,7 @@ import Testing
         }
         #expect(sample?.activity?[.puts] == (next.isRestart ? 750 : 0))
         let start: Moment = try #require(pages.series[1]?.page.startedAt)
-        #expect(abs(start - Self.time(next.isRestart ? next.passed - next.uptime : -600)) < 1_000)
+        #expect(start.since(Self.time(next.isRestart ? next.passed - next.uptime : -600)).magnitude < .seconds(1))
     }
 
     private func console() -> ObserverBench {

@@ -133,7 +133,7 @@ private enum RecordingImages {
         var workload = WorkloadSample(at: start, put: .init(count: 5, p50Microseconds: 400, p99Microseconds: 900, maxMicroseconds: 1_000), read: nil, failed: 1, putBuckets: [5, 0, 0, 0, 0, 0, 0, 0, 0], putHistogram: histogram)
         workload.slow = [SlowRequest(at: start, tookMicroseconds: 200_000, operation: "put", key: "k")]
         workload.verdict = ConsistencyVerdict(acknowledgedWrites: 5, confirmedWrites: 4, checkedReads: 3)
-        let fault = ActiveFault(id: 3, fault: .wire(from: nil, to: 2, WireFault(delayMilliseconds: 40, jitterMilliseconds: 5)), since: start, ends: start.advanced(byMilliseconds: 30_000), by: "flap")
+        let fault = ActiveFault(id: 3, fault: .wire(from: nil, to: 2, WireFault(delayMilliseconds: 40, jitterMilliseconds: 5)), since: start, ends: start.later(by: .seconds(30)), by: "flap")
         let events: [DataEvent] = [
             .cluster(cluster), .raft(raft.enumerated().map { RaftEvent(node: 1, atMicroseconds: at + Int64($0.offset) * 100_000, term: 4, kind: $0.element) } + [RaftEvent(node: 1, atMicroseconds: at, term: 4, kind: nil, missed: 4)]), .samples([sample]), .workload(workload),
             .events([ClusterEvent(id: 1, at: start, kind: .elected(leader: "n1", previous: "n2", fromTerm: 3, term: 4, unavailableMilliseconds: 900, toleranceMilliseconds: 250)), ClusterEvent(id: 2, at: start, kind: .memberDown(member: "n2", reason: "x", byYou: true, wasLeader: false))]),
@@ -142,7 +142,7 @@ private enum RecordingImages {
             .faultSupport(FaultSupport(reasons: [.diskFull: "no"])), .logs([LogLine(at: start, node: 1, level: .warning, part: "raft", text: "hello")]), .scenario(ScenarioProgress(name: "x", title: "X", step: 1, steps: 5, caption: "c")),
         ]
         let header = [UInt8](try! encoder.encode(RecordingHeader(program: "quarterdeck 0.1.0", start: start, cluster: cluster)))
-        let lines = events.enumerated().map { [UInt8](try! encoder.encode(RecordedEvent(at: start.advanced(byMilliseconds: Int64($0.offset) * 300), event: $0.element))) }
+        let lines = events.enumerated().map { [UInt8](try! encoder.encode(RecordedEvent(at: start.later(by: .milliseconds(Int64($0.offset) * 300)), event: $0.element))) }
         func file(_ lines: [[UInt8]]) -> [UInt8] { [UInt8](([header] + lines).joined(separator: [10])) + [10] }
         let cut: [UInt8] = file([lines[1]]) + lines[0].prefix(40)
         return [file(lines), cut] + lines.map { line in file([line]) }

@@ -118,7 +118,7 @@ struct Screen {
             press(KeyPress(.character(Screen.viewKeys[place % Screen.viewKeys.count])))
             _ = view(model)
         }
-        now = max(now, model.now).advanced(byMilliseconds: 1_000)
+        now = max(now, model.now).later(by: .seconds(1))
         _ = update(&model, .tick, at: now)
         _ = view(model)
     }

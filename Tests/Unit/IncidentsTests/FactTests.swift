@@ -114,7 +114,8 @@ import Testing
     @Test func aNewMemberOrANewLoadLeavesNoRoomForGuesses() {
         #expect(night { $0.delay(1, 2, 3, for: 10) }.cause(at: 60).hasSuffix("?"))
         let added = night { night in
-            night.cluster.members.append(MemberState(id: 4, name: "n4", endpoint: "", role: .follower, presence: .answers))
+            night.cluster.members.append(
+                MemberState(id: 4, name: "n4", endpoint: "", role: .follower, presence: .answers))
             night.delay(1, 2, 3, for: 10)
         }
         #expect(added.cause(at: 60) == "unknown")

@@ -26,7 +26,7 @@ struct Night {
                 id: MemberID(UInt64(number)), name: "n\(number)", endpoint: "10.0.0.\(number):2379",
                 role: number == 1 ? .leader : .follower, presence: .answers)
             (member.term, member.hearsLeader, member.startedAt) = (
-                2, true, Night.start.advanced(byMilliseconds: -86_400_000)
+                2, true, Night.start.earlier(by: .minutes(1440))
             )
             (member.dbSizeBytes, member.dbSizeInUseBytes, member.quotaBytes) = (100_000_000, 100_000_000, 2_000_000_000)
             member.clock = ClockOffset(milliseconds: 0, toleranceMilliseconds: 100)
@@ -36,7 +36,7 @@ struct Night {
         (cluster.revision, cluster.compactRevision) = (1_000, 900)
     }
 
-    static func time(_ seconds: Int64) -> Moment { start.advanced(byMilliseconds: seconds * 1_000) }
+    static func time(_ seconds: Int64) -> Moment { start.later(by: .milliseconds(seconds * 1_000)) }
 
     static func histogram(_ milliseconds: Int...) -> LatencyHistogram {
         var histogram = LatencyHistogram(boundsMicroseconds: bounds)
@@ -57,12 +57,12 @@ struct Night {
     }
 
     /// Less than the time between two readings of the metrics.
-    mutating func advance(milliseconds: Int64) { now = now.advanced(byMilliseconds: milliseconds) }
+    mutating func advance(milliseconds: Int64) { now = now.later(by: .milliseconds(milliseconds)) }
 
     /// - Parameter change: changes the healthy metrics of a member that answers.
     mutating func pass(_ seconds: Int64, _ change: (inout MetricsSample) -> Void = { _ in }) {
         for _ in 0..<seconds / 5 {
-            now = now.advanced(byMilliseconds: 5_000)
+            now = now.later(by: .seconds(5))
             for index in cluster.members.indices where cluster.members[index].isUp {
                 cluster.members[index].sampledAt = now
                 // Only the leader's report on its peers counts.
@@ -92,8 +92,9 @@ struct Night {
     /// - Parameter echo: the time of their echoes. The limit means that they get no answer.
     mutating func delay(_ members: MemberID..., for seconds: Int64, read: Int64 = 2_000, echo: Int64 = 2) {
         for member in members {
-            let times = stride(from: 0, to: seconds * 1_000, by: Int(max(read, echo))).map(
-                now.advanced(byMilliseconds:))
+            let times = stride(from: 0, to: seconds * 1_000, by: Int(max(read, echo))).map {
+                now.later(by: .milliseconds($0))
+            }
             let reads = times.map { TimedRead(node: member, at: $0, milliseconds: read, isAnswered: read < 2_000) }
             let outcome: Echo.Outcome = echo < 2_000 ? .answered : .unanswered
             let echoes = times.map { Echo(node: member, at: $0, outcome, connectMilliseconds: 0, milliseconds: echo) }
@@ -141,7 +142,7 @@ struct Night {
     /// Begins another file, after a time in which the recorder did not run.
     mutating func nextFile(after seconds: Int64 = 0) {
         summaries.append(RecordingSummary(of: Array(events[file.first...]), start: file.start))
-        let gap = RecorderGap(.notRunning, from: now, until: now.advanced(byMilliseconds: seconds * 1_000))
+        let gap = RecorderGap(.notRunning, from: now, until: now.later(by: .milliseconds(seconds * 1_000)))
         now = gap.until
         file = (now, events.count)
         if isTimed, seconds > 0 { add(.measured(Measurements(gaps: [gap]))) }

@@ -65,7 +65,7 @@ import Testing
 
     private func ranges(processorMilliseconds: Int, harms: Bool = true) -> Night {
         Night.with { night in
-            let span = night.now...night.now.advanced(byMilliseconds: 10_000)
+            let span = night.now...night.now.later(by: .seconds(10))
             let load = CallerLoad(
                 .log, during: span, operation: "get", prefix: "/registry/pods/", caller: "10.0.0.9", calls: 20,
                 bytes: 200_000_000)

@@ -16,7 +16,9 @@ import Testing
 
     /// n1 leads term 2.
     private func log() -> ScenarioLog {
-        let members = (1...3).map { MemberState(id: MemberID(UInt64($0)), name: "n\($0)", endpoint: "", presence: .answers) }
+        let members = (1...3).map {
+            MemberState(id: MemberID(UInt64($0)), name: "n\($0)", endpoint: "", presence: .answers)
+        }
         let (log, start) = (ScenarioLog(), Moment(milliseconds: 100))
         log.receive(.cluster(ClusterState(name: "p", kind: .playground, members: members)), at: start)
         log.receive(.raft([Self.event(1, 100, 2, .elected(votes: 2, voters: 3))]), at: start)

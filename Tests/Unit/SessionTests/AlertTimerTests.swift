@@ -144,7 +144,7 @@ import Testing
         func severity(hoursLeft: Int64, ofDays life: Int64) -> Alert.Severity? {
             let last = Self.at(hoursLeft * 3_600)
             return CertificateDates(
-                subject: "n1", notBefore: last.advanced(byMilliseconds: -life * Self.day), notAfter: last
+                subject: "n1", notBefore: last.earlier(by: .milliseconds(life * Self.day)), notAfter: last
             )
             .alert(at: Self.end)?.severity
         }
@@ -156,7 +156,7 @@ import Testing
     private static func backup(
         _ proof: BackupState.Proof, minutesAgo: Int64 = 5, heardMinutesAgo: Int64 = 0, failingForMinutes: Int64? = nil
     ) -> BackupState {
-        func ago(_ minutes: Int64) -> Moment { end.advanced(byMilliseconds: -minutes * 60_000) }
+        func ago(_ minutes: Int64) -> Moment { end.earlier(by: .milliseconds(minutes * 60_000)) }
         var state = BackupState(target: "/backups", heardAt: ago(heardMinutesAgo), isRunning: true)
         state.full = BackupState.Full(
             at: ago(minutesAgo), revision: 7, bytes: 100, proof: proof,

@@ -119,13 +119,13 @@ import Testing
     @Test func aPauseIsAGapAndCountsAsLostTime() {
         let gaps = Mutex<[RecorderGap]>([])
         let detector = PauseDetector(at: Self.start) { gap in gaps.withLock { $0.append(gap) } }
-        let lost = [250, 510, 1_260].map { detector.lostMilliseconds(at: Self.start.advanced(byMilliseconds: $0)) }
+        let lost = [250, 510, 1_260].map { detector.lostMilliseconds(at: Self.start.later(by: .milliseconds($0))) }
         #expect(lost == [0, 0, 500])
-        #expect(gaps.withLock { $0.map { $0.until - $0.from } } == [750])
+        #expect(gaps.withLock { $0.map { $0.until.since($0.from).milliseconds } } == [750])
     }
 
     @Test func aRestartOfTheRecorderIsAGapHoweverShort() {
-        let lastEnd = Self.start.advanced(byMilliseconds: -300)
+        let lastEnd = Self.start.earlier(by: .milliseconds(300))
         var thinner = RecordingThinner(ClusterState(name: "shop", kind: .attached), at: Self.start, after: lastEnd)
         let gaps = thinner.take(at: Self.start).flatMap { line -> [RecorderGap] in
             if case .measured(let measured) = line.event { measured.gaps ?? [] } else { [] }

@@ -41,17 +41,17 @@ import Testing
             recorder.hear(.cluster(cluster()), at: Self.start)
             recorder.hear(.faults([fault]), at: Self.start)
             recorder.hear(.isCanaryOn(true), at: Self.start)
-            try recorder.begin(path, at: Self.start.advanced(byMilliseconds: 500))
-            recorder.hear(.raft([RaftEvent(node: 1, atMicroseconds: 7, term: 3, kind: .preVoteAsked)]), at: Self.start.advanced(byMilliseconds: 600))
-            recorder.hear(.notice("not of the cluster", isBad: false), at: Self.start.advanced(byMilliseconds: 700))
+            try recorder.begin(path, at: Self.start.later(by: .milliseconds(500)))
+            recorder.hear(.raft([RaftEvent(node: 1, atMicroseconds: 7, term: 3, kind: .preVoteAsked)]), at: Self.start.later(by: .milliseconds(600)))
+            recorder.hear(.notice("not of the cluster", isBad: false), at: Self.start.later(by: .milliseconds(700)))
             let ended = try #require(recorder.end())
             #expect(ended.path == path)
             #expect(recorder.end() == nil)
             let recording = try Recording(path: path)
-            #expect(recording.header.start == Self.start.advanced(byMilliseconds: 500) && recording.header.cluster.name == "demo" && recording.header.program == "test")
+            #expect(recording.header.start == Self.start.later(by: .milliseconds(500)) && recording.header.cluster.name == "demo" && recording.header.program == "test")
             let kinds = try events(recording).map { "\($0.event)".prefix { $0 != "(" } }
             #expect(kinds == ["cluster", "faults", "isCanaryOn", "raft"])
-            #expect(recording.end == Self.start.advanced(byMilliseconds: 600))
+            #expect(recording.end == Self.start.later(by: .milliseconds(600)))
             #expect(told.withLock { $0.count } == 2)
             var info = stat()
             #expect(stat(path, &info) == 0 && info.st_mode & 0o777 == 0o600 && info.st_size == off_t(ended.bytes))
@@ -65,9 +65,9 @@ import Testing
             let recorder = SessionRecorder(program: "test") { _ in }
             recorder.hear(.cluster(cluster()), at: Self.start)
             try recorder.begin(path, at: Self.start)
-            for step in 1...100 as ClosedRange<Int64> { recorder.hear(.cluster(cluster(revision: Revision(step))), at: Self.start.advanced(byMilliseconds: step * 50)) }
-            recorder.hear(.cluster(cluster(revision: 101, leader: 2)), at: Self.start.advanced(byMilliseconds: 5_010))
-            for step in 0..<40 as Range<Int64> { recorder.hear(.samples([NodeSample(node: 1, atMicroseconds: step * 100_000, role: .leader, term: 3, leader: 1, timerLeftMicroseconds: step)]), at: Self.start.advanced(byMilliseconds: step * 100)) }
+            for step in 1...100 as ClosedRange<Int64> { recorder.hear(.cluster(cluster(revision: Revision(step))), at: Self.start.later(by: .milliseconds(step * 50))) }
+            recorder.hear(.cluster(cluster(revision: 101, leader: 2)), at: Self.start.later(by: .milliseconds(5_010)))
+            for step in 0..<40 as Range<Int64> { recorder.hear(.samples([NodeSample(node: 1, atMicroseconds: step * 100_000, role: .leader, term: 3, leader: 1, timerLeftMicroseconds: step)]), at: Self.start.later(by: .milliseconds(step * 100))) }
             recorder.end()
             let events = try events(try Recording(path: path))
             let states = events.compactMap { if case .cluster(let state) = $0.event { state } else { nil } }
@@ -96,9 +96,9 @@ import Testing
         runner.perform(.replay(.seek(recording.end)))
         try await wait { model.elections.elections.count == 2 }
         #expect(runner.now() == recording.end)
-        runner.perform(.replay(.seek(recording.header.start.advanced(byMilliseconds: 10_000))))
+        runner.perform(.replay(.seek(recording.header.start.later(by: .seconds(10)))))
         try await wait { model.elections.elections.count == 1 }
-        #expect(model.now == runner.now() && model.replay?.position == recording.header.start.advanced(byMilliseconds: 10_000))
+        #expect(model.now == runner.now() && model.replay?.position == recording.header.start.later(by: .seconds(10)))
         // A hundred times as fast: fourteen seconds in a moment, and there it stops.
         runner.perform(.replay(.speed(100)))
         runner.perform(.replay(.play))

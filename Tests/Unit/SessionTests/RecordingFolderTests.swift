@@ -17,7 +17,7 @@ import Testing
 
     deinit { try? FileManager.default.removeItem(atPath: path) }
 
-    private func time(_ seconds: Int64) -> Moment { Self.start.advanced(byMilliseconds: seconds * 1_000) }
+    private func time(_ seconds: Int64) -> Moment { Self.start.later(by: .milliseconds(seconds * 1_000)) }
     private var names: [String] { ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted() }
 
     private func makeWriter(bytes: Int64 = 1 << 30, hours: Int64 = 1_000) throws -> SegmentWriter {

@@ -14,7 +14,7 @@ import Testing
     private func lines(seconds: Int64, _ event: (_ step: Int64, _ now: Moment) -> DataEvent) -> [DataEvent] {
         var thinner = RecordingThinner(cluster, at: Self.start), lines: [DataEvent] = []
         for step in 0..<seconds * 10 {
-            let now = Self.start.advanced(byMilliseconds: step * 100)
+            let now = Self.start.later(by: .milliseconds(step * 100))
             thinner.receive(event(step, now), at: now)
             if step % 10 == 9 { lines += thinner.take(at: now).map(\.event) }
         }
@@ -77,8 +77,8 @@ import Testing
         func run(_ status: ClusterHealth.Status, atMinute minute: Int64) -> Int64? {
             var memory = TroubleMemory(path: path)
             defer { memory.save() }
-            let since = memory.note(ClusterHealth(status: status, text: "\(minute)", identity: "down"), of: "shop", at: Self.start.advanced(byMilliseconds: minute * 60_000))
-            return since.map { ($0 - Self.start) / 60_000 }
+            let since = memory.note(ClusterHealth(status: status, text: "\(minute)", identity: "down"), of: "shop", at: Self.start.later(by: .milliseconds(minute * 60_000)))
+            return since.map { $0.since(Self.start).milliseconds / 60_000 }
         }
         #expect([run(.warning, atMinute: 0), run(.warning, atMinute: 5), run(.ok, atMinute: 10), run(.warning, atMinute: 15)] == [0, 0, nil, 15])
     }

@@ -32,8 +32,8 @@ import Testing
         let now = session.model.now
         cluster.backup = BackupState(target: "/backups", heardAt: now, isRunning: true)
         cluster.backup?.full = BackupState.Full(
-            at: now.advanced(byMilliseconds: -600_000), revision: 7, bytes: 100, proof: .proven)
-        cluster.backup?.changes = BackupState.Reach(revision: 9, at: now.advanced(byMilliseconds: -12_000))
+            at: now.earlier(by: .minutes(10)), revision: 7, bytes: 100, proof: .proven)
+        cluster.backup?.changes = BackupState.Reach(revision: 9, at: now.earlier(by: .seconds(12)))
         session.tell(.cluster(cluster))
         #expect(session.screen.contains("backup 12 s ago, proven"))
     }

@@ -74,7 +74,7 @@ import Testing
     @Test func nothingIsGreenBeforeTheFirstRoundOrAfterAnOldOne() {
         let early = Self.members { state, _ in state.checks = ClusterChecks() }.model.clusterSentence
         #expect(early.tone == .neutral && early.line.texts[0] == "Checking. n3 leads. All 3 members work.")
-        let late = Self.members { state, now in state.checks?.at = now.advanced(byMilliseconds: -120_000) }
+        let late = Self.members { state, now in state.checks?.at = now.earlier(by: .minutes(2)) }
         #expect(late.model.clusterSentence.tone == .neutral && late.screen.contains("the last check is 2 min"))
         let recorded = Self.members { state, _ in state.checks = nil }.model.clusterSentence
         #expect(recorded.tone == .neutral && !recorded.line.texts[0].contains("may fail"))

@@ -9,7 +9,7 @@ import Testing
     private static func clusters(_ now: Moment) -> [NamedCluster] {
         func seen(_ name: String, _ port: Int, _ milliseconds: Int64, _ change: (inout NamedCluster, inout ClusterSight) -> Void) -> NamedCluster {
             var cluster = NamedCluster(name: name, endpoints: ["https://\(name).example.com:\(port)"])
-            var sight = ClusterSight(at: now.advanced(byMilliseconds: -milliseconds), leader: .member("e1"), quorum: .holds, answering: 3, members: 3)
+            var sight = ClusterSight(at: now.earlier(by: .milliseconds(milliseconds)), leader: .member("e1"), quorum: .holds, answering: 3, members: 3)
             sight.alarms = []
             sight.databaseBytes = 412_000_000
             sight.version = "3.5.16"
@@ -19,12 +19,12 @@ import Testing
         }
         func suffer(_ problem: Problem, for milliseconds: Int64, _ cluster: inout NamedCluster, _ sight: inout ClusterSight) {
             (sight.worst, sight.problems, sight.isUrgent) = (problem, ["\(problem.cause) \(problem.remedy)"], true)
-            cluster.troubleSince = now.advanced(byMilliseconds: -milliseconds)
+            cluster.troubleSince = now.earlier(by: .milliseconds(milliseconds))
         }
         var broken = NamedCluster(name: "broken")
         broken.fault = "line 3, column 1: a password is not kept in a file: take the line out"
         var dead = NamedCluster(name: "old-lab", endpoints: ["10.9.0.4:2379"])
-        dead.silence = ClusterSilence(since: now.advanced(byMilliseconds: -125_000), reason: "10.9.0.4:2379: connection refused")
+        dead.silence = ClusterSilence(since: now.earlier(by: .seconds(125)), reason: "10.9.0.4:2379: connection refused")
         return [
             broken,
             seen("eu-prod", 2379, 2_000) { cluster, sight in

@@ -68,7 +68,7 @@ import Testing
         session.press(.end)
         session.type("{")
         #expect(!session.screen.contains("valid json"), "what is not known yet is not said")
-        #expect(session.model.nextDeadline! <= session.model.now.advanced(byMilliseconds: 150))
+        #expect(session.model.nextDeadline! <= session.model.now.later(by: .milliseconds(150)))
         session.wait(200)
         #expect(session.screen.contains("not valid json"))
     }

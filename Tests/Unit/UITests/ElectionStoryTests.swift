@@ -128,7 +128,7 @@ import Testing
         var knowledge = ClusterKnowledge()
         var cluster = Sample.cluster(now: Self.start, nodes: 3)
         knowledge.apply(.published(.cluster(cluster)), at: Self.start)
-        let moment = Self.start.advanced(byMilliseconds: statusAt / 1_000)
+        let moment = Self.start.later(by: .milliseconds(statusAt / 1_000))
         for index in cluster.members.indices {
             (cluster.members[index].role, cluster.members[index].term) = (index == 0 ? .leader : .follower, 13)
             cluster.members[index].sampledAt = moment

@@ -22,7 +22,7 @@ struct FakeLeases {
     private(set) var granted: LeaseID = 0x694d_71dd_acfd_a200
 
     func left(_ lease: Lease, at now: Moment) -> Int64 {
-        let passed = (now - lease.since) / 1_000
+        let passed = now.since(lease.since).milliseconds / 1_000
         return lease.granted - (lease.every.map { passed % $0 } ?? passed) - 1
     }
 

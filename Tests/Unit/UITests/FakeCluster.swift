@@ -245,7 +245,7 @@ struct Session {
         var left = milliseconds
         while left > 0 {
             let step = min(max(50, milliseconds / 4), left)
-            cluster.now = model.now.advanced(byMilliseconds: step)
+            cluster.now = model.now.later(by: .milliseconds(step))
             act(.tick, at: cluster.now)
             left -= step
         }
@@ -291,7 +291,7 @@ enum Sample {
             member.version = kind == .playground ? "3.6.0" : "3.5.16"
             member.latencyMicroseconds = 380 + 70 * index
             if kind == .playground { member.fsyncMicroseconds = 900 + 150 * index }
-            member.startedAt = now.advanced(byMilliseconds: -7_860_000)
+            member.startedAt = now.earlier(by: .minutes(131))
             member.sampledAt = now
             member.quotaBytes = 2 << 30
             state.members.append(member)
@@ -312,7 +312,7 @@ enum Sample {
             (.peerCertificates, "no TLS, so no certificate can block a restart"),
         ]
         let list = evidence.map { Check($0, .holds, members.map(\.id), $1, at: now) }
-        return ClusterChecks(at: now.advanced(byMilliseconds: 86_400_000), list: list)
+        return ClusterChecks(at: now.later(by: .minutes(1440)), list: list)
     }
 
     static func fill(_ cluster: inout FakeCluster) {
@@ -336,7 +336,7 @@ enum Sample {
     static func live(_ session: inout Session, seconds: Int = 60) {
         session.tell(.cluster(session.model.cluster))
         var revision = session.model.cluster.revision ?? 0
-        session.tell(.events([ClusterEvent(id: 1, at: session.model.now, kind: .note("3 nodes started in 210 ms", isBad: false)), ClusterEvent(id: 2, at: session.model.now.advanced(byMilliseconds: 300), kind: .elected(leader: "n1", previous: nil, fromTerm: nil, term: 11, unavailableMilliseconds: nil, toleranceMilliseconds: nil)), ClusterEvent(id: 3, at: session.model.now.advanced(byMilliseconds: 900), kind: .workload(isOn: true))]))
+        session.tell(.events([ClusterEvent(id: 1, at: session.model.now, kind: .note("3 nodes started in 210 ms", isBad: false)), ClusterEvent(id: 2, at: session.model.now.later(by: .milliseconds(300)), kind: .elected(leader: "n1", previous: nil, fromTerm: nil, term: 11, unavailableMilliseconds: nil, toleranceMilliseconds: nil)), ClusterEvent(id: 3, at: session.model.now.later(by: .milliseconds(900)), kind: .workload(isOn: true))]))
         for second in 0..<seconds {
             var state = session.model.cluster
             revision += Int64(300 + (second * 37) % 140 + (second % 7 == 0 ? 90 : 0))
@@ -345,7 +345,7 @@ enum Sample {
             for index in state.members.indices {
                 state.members[index].sampledAt = session.model.now
                 state.members[index].role = second < 40 ? (index == 0 ? .leader : .follower) : (index == 2 ? .leader : .follower)
-                if second >= 40, index == 0 { state.members[index].presence = .down(since: session.model.now.advanced(byMilliseconds: -Int64(second - 40) * 1_000), reason: "killed") }
+                if second >= 40, index == 0 { state.members[index].presence = .down(since: session.model.now.earlier(by: .milliseconds(Int64(second - 40) * 1_000)), reason: "killed") }
                 if isGap, index == 2 { state.members[index].role = .candidate }
                 let commit = UInt64(48_230 + second * 300)
                 state.members[index].commit = commit
@@ -361,10 +361,10 @@ enum Sample {
             let sample = workload(at: session.model.now, puts: isGap ? [] : puts, gets: gets, failed: isGap ? 3 : 0)
             session.tell(.workload(sample))
             if second == 40 {
-                session.tell(.events([ClusterEvent(id: 10, at: session.model.now.advanced(byMilliseconds: 31), kind: .memberDown(member: "n1", reason: "killed", byYou: true, wasLeader: true))]))
+                session.tell(.events([ClusterEvent(id: 10, at: session.model.now.later(by: .milliseconds(31)), kind: .memberDown(member: "n1", reason: "killed", byYou: true, wasLeader: true))]))
             }
             if second == 41 {
-                session.tell(.events([ClusterEvent(id: 11, at: session.model.now.advanced(byMilliseconds: 114), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_083, toleranceMilliseconds: nil))]))
+                session.tell(.events([ClusterEvent(id: 11, at: session.model.now.later(by: .milliseconds(114)), kind: .elected(leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: 1_083, toleranceMilliseconds: nil))]))
             }
             session.wait(1_000)
         }
@@ -385,10 +385,10 @@ extension Sample {
         state.members[4].lastIndex = state.members[4].applied.map { $0 + 40 }
         session.tell(.cluster(state))
         session.tell(.faults([
-            ActiveFault(id: 1, fault: .kill(id(0)), since: now.advanced(byMilliseconds: -20_000)),
-            ActiveFault(id: 3, fault: .disk(id(4), .slow(milliseconds: 20)), since: now.advanced(byMilliseconds: -125_000), ends: now.advanced(byMilliseconds: 1_675_000)),
-            ActiveFault(id: 4, fault: .wire(from: id(4), to: nil, WireFault(delayMilliseconds: 40, jitterMilliseconds: 5)), since: now.advanced(byMilliseconds: -71_000)),
-            ActiveFault(id: 5, fault: .cut(from: id(1), to: id(3)), since: now.advanced(byMilliseconds: -9_000), ends: now.advanced(byMilliseconds: 21_000), by: "flapping-link"),
+            ActiveFault(id: 1, fault: .kill(id(0)), since: now.earlier(by: .seconds(20))),
+            ActiveFault(id: 3, fault: .disk(id(4), .slow(milliseconds: 20)), since: now.earlier(by: .seconds(125)), ends: now.later(by: .seconds(1675))),
+            ActiveFault(id: 4, fault: .wire(from: id(4), to: nil, WireFault(delayMilliseconds: 40, jitterMilliseconds: 5)), since: now.earlier(by: .seconds(71))),
+            ActiveFault(id: 5, fault: .cut(from: id(1), to: id(3)), since: now.earlier(by: .seconds(9)), ends: now.later(by: .seconds(21)), by: "flapping-link"),
         ]))
         session.tell(.scenarios([
             ScenarioSummary(name: "leader-killed", title: "Leader killed five times", description: "Kills whoever leads, five times, and waits each time until writes go on. No acknowledged write may be lost."),
@@ -400,8 +400,8 @@ extension Sample {
         ]))
         samples(&session)
         session.tell(.events([
-            ClusterEvent(id: 20, at: now.advanced(byMilliseconds: -9_000), kind: .faultOn("n2 → n4 cut")),
-            ClusterEvent(id: 21, at: now.advanced(byMilliseconds: -4_000), kind: .note("n5 is a snapshot behind: one is being sent", isBad: false)),
+            ClusterEvent(id: 20, at: now.earlier(by: .seconds(9)), kind: .faultOn("n2 → n4 cut")),
+            ClusterEvent(id: 21, at: now.earlier(by: .seconds(4)), kind: .note("n5 is a snapshot behind: one is being sent", isBad: false)),
         ]))
         var sample = session.model.workload.last!
         sample.verdict = ConsistencyVerdict(acknowledgedWrites: 48_101, confirmedWrites: 48_040, checkedReads: 96_311, unknownWrites: 3)
@@ -439,7 +439,7 @@ extension Sample {
     static func logs(_ session: inout Session) {
         if session.model.cluster.members.count < 5 { session.tell(.cluster(cluster(now: session.model.now, nodes: 5))) }
         session.tell(.cluster(session.model.cluster))
-        let start = session.model.now.advanced(byMilliseconds: -60_000)
+        let start = session.model.now.earlier(by: .minutes(1))
         let lines: [(MemberID, LogLine.Level, String, String)] = [
             (id(0), .info, "raft", "became leader at term 11, first index 47,310"), (id(4), .debug, "wal", "cut segment 00000012.wal at 64 MiB"),
             (id(1), .info, "raft", "voted for n1 in term 11"), (id(2), .warning, "peer", "n5 answers slowly: 41 ms"),
@@ -451,7 +451,7 @@ extension Sample {
         ]
         session.tell(.logs((0..<120).map { index in
             let line = lines[(index * 5 + index / 13) % lines.count]
-            return LogLine(at: start.advanced(byMilliseconds: Int64(index) * 493), node: line.0, level: line.1, part: line.2, text: line.3)
+            return LogLine(at: start.later(by: .milliseconds(Int64(index) * 493)), node: line.0, level: line.1, part: line.2, text: line.3)
         }))
     }
 }

@@ -17,13 +17,13 @@ import Testing
     /// - Returns: also the start of the last incident.
     private static func session(_ size: Size = Size(columns: 120, rows: 36)) -> (session: Session, last: Moment) {
         var session = Session(size, kind: .attached)
-        let now = session.model.now, last = now.advanced(byMilliseconds: -3_600_000)
+        let now = session.model.now, last = now.earlier(by: .minutes(60))
         let incidents = [
             RecordedPast.Incident(
-                at: last.advanced(byMilliseconds: -86_400_000), title: "n3 did not run (connection refused)"),
+                at: last.earlier(by: .minutes(1440)), title: "n3 did not run (connection refused)"),
             .init(at: last, title: "fsync on n1 took 1,900 ms"),
         ]
-        session.tell(.recorded(RecordedPast(start: now.advanced(byMilliseconds: -3 * 86_400_000), end: now, folder: "/var/lib/quarterdeck-record", incidents: incidents)))
+        session.tell(.recorded(RecordedPast(start: now.earlier(by: .milliseconds(3 * 86_400_000)), end: now, folder: "/var/lib/quarterdeck-record", incidents: incidents)))
         return (session, last)
     }
 
@@ -58,15 +58,15 @@ import Testing
         session.tell(.report(.now, Report(title: "Since", summary: "", sections: [.init("What changed", ["n4"])])))
         #expect(session.screen.contains("What changed"))
         var model = session.model
-        let commands = update(&model, .tick, at: model.now.advanced(byMilliseconds: 2_000))
+        let commands = update(&model, .tick, at: model.now.later(by: .seconds(2)))
         #expect(commands.contains(.cluster(.report(.now))))
     }
 
     @Test func aTimeOpensThePastAndOneOutsideOfTheRecordingIsRefused() {
         var model = Self.session().session.model
         func type(_ text: String) -> [Command] { text.flatMap { update(&model, .key($0 == "\n" ? KeyPress(.enter) : KeyPress($0)), at: model.now) } }
-        #expect(type("~20 minutes ago\n") == [.console(.openPast(model.now.advanced(byMilliseconds: -1_200_000)))])
-        #expect(type("{").first == .console(.openPast(model.now.advanced(byMilliseconds: -3_601_000))))
+        #expect(type("~20 minutes ago\n") == [.console(.openPast(model.now.earlier(by: .minutes(20))))])
+        #expect(type("{").first == .console(.openPast(model.now.earlier(by: .seconds(3601)))))
         #expect(type("~9 days ago\n").isEmpty && view(model).lines.joined().contains("is outside of the recording"))
     }
 
@@ -76,7 +76,7 @@ import Testing
         let states = (0..<24).map { step in
             var state = present
             (state.connection, state.mode, state.periodMilliseconds, state.revision) = (.connected, .readOnly, 5_000, Revision(Int64(step) * 250))
-            return RecordedEvent(at: now.advanced(byMilliseconds: Int64(step - 24) * 5_000), event: .cluster(state))
+            return RecordedEvent(at: now.later(by: .milliseconds(Int64(step - 24) * 5_000)), event: .cluster(state))
         }
         session.tell(.recentPast(states))
         #expect(session.model.cluster == present)

@@ -38,7 +38,7 @@ import Testing
         var session = Self.open()
         #expect(session.screen.contains("◷ live"))
         let start = session.model.now
-        session.tell(.following(.stopped(since: start, reason: "etcdserver: permission denied", nextTry: start.advanced(byMilliseconds: 60_000))))
+        session.tell(.following(.stopped(since: start, reason: "etcdserver: permission denied", nextTry: start.later(by: .minutes(1)))))
         Self.wait(&session, seconds: 50)
         #expect(session.screen.contains("Changes have not been followed for 50 s") && session.screen.contains("Again in 10 s."))
         #expect(session.screen.contains("keys have stopped") && !session.screen.contains("◷ live"))
@@ -55,7 +55,7 @@ import Testing
         session.tell(.watch(WatchID(number: 1), .live(revision: 5)))
         #expect(session.screen.contains("◷ live"))
         for _ in 0..<20 {
-            session.tell(.watch(WatchID(number: 1), .stopped(reason: "etcdserver: permission denied", nextTry: session.model.now.advanced(byMilliseconds: 5_000))))
+            session.tell(.watch(WatchID(number: 1), .stopped(reason: "etcdserver: permission denied", nextTry: session.model.now.later(by: .seconds(5)))))
             Self.wait(&session, seconds: 2)
         }
         #expect(session.screen.contains("has been interrupted for 40 s: etcdserver: permission denied. Again in 3 s."))

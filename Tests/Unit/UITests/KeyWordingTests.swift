@@ -39,7 +39,9 @@ import Testing
     func slownessTakesTheHeadlineOfKeysOnlyIfItLasts(milliseconds: Int64, isShown: Bool) {
         var session = Session(kind: .attached)
         var cluster = session.model.cluster
-        let (since, reason) = (session.model.now.advanced(byMilliseconds: -milliseconds), "A test commit takes 147 ms.")
+        let (since, reason) = (
+            session.model.now.earlier(by: .milliseconds(milliseconds)), "A test commit takes 147 ms."
+        )
         cluster.metricAlerts = [Alert(.slowCalls, .warning, since: since, reason: reason, remedy: "")]
         session.tell(.cluster(cluster))
         #expect(session.screen.contains(reason))

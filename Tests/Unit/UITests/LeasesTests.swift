@@ -20,13 +20,13 @@ import Testing
         cluster.delete(Key("/svc/api/10.0.0.9:8080"))
         cluster.delete(Key("/locks/build/7a31"))
         for index in 0..<6 {
-            let lease = cluster.leases.grant(30, every: 10, since: start.advanced(byMilliseconds: Int64(-1_700 * index)))
+            let lease = cluster.leases.grant(30, every: 10, since: start.later(by: .milliseconds(Int64(-1_700 * index))))
             cluster.put("/svc/api/10.0.0.\(index):8080", #"{"w":100}"#, lease: lease)
         }
-        let silent = cluster.leases.grant(30, since: start.advanced(byMilliseconds: -20_000))
+        let silent = cluster.leases.grant(30, since: start.earlier(by: .seconds(20)))
         cluster.put("/locks/build/7a31", "runner-12", lease: silent)
         cluster.put("/svc/api/10.0.0.9:8080", #"{"w":100}"#, lease: silent)
-        _ = cluster.leases.grant(3_600, since: start.advanced(byMilliseconds: -191_000))
+        _ = cluster.leases.grant(3_600, since: start.earlier(by: .seconds(191)))
         cluster.changes = []
     }
 
@@ -41,7 +41,7 @@ import Testing
                 session.cluster.leases.all.append(
                     FakeLeases.Lease(
                         id: LeaseID(0x694d_71dd_0000_0000 + Int64(index) * 7), granted: 60 + Int64(index % 3) * 60,
-                        since: start.advanced(byMilliseconds: -Int64(index % 40) * 1_000),
+                        since: start.earlier(by: .milliseconds(Int64(index % 40) * 1_000)),
                         every: 50))
             }
         case .refused:
@@ -185,7 +185,7 @@ import Testing
         var session = Self.play(.few)
         session.wait(20_000)
         var model = session.model
-        _ = update(&model, .tick, at: model.now.advanced(byMilliseconds: milliseconds))
+        _ = update(&model, .tick, at: model.now.later(by: .milliseconds(milliseconds)))
         let rows = view(model).lines.filter { $0.contains("api/…") }
         #expect(rows.count >= 6 && !rows.contains { $0.contains("silent ") || $0.contains(" 0 s  ") }, "\(rows)")
     }

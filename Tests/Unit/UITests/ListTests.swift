@@ -166,7 +166,7 @@ import Testing
         #expect(panel.obstacle(at: now) == nil)
         panel.show(["a", "c"], at: now)
         #expect(panel.selected == "c" && panel.obstacle(at: now) != nil)
-        #expect(panel.obstacle(at: now.advanced(byMilliseconds: 500)) == nil)
+        #expect(panel.obstacle(at: now.later(by: .milliseconds(500))) == nil)
         panel.cursor.move(.up)
         #expect(panel.obstacle(at: now) == nil, "this row was chosen")
         let chosen = [["a", "c"], ["c"]].map { panel.choose(in: $0) }

@@ -43,10 +43,10 @@ enum MembersScene: String, CaseIterable {
 
     private func change(_ state: inout ClusterState, _ now: Moment) {
         func kill(_ index: Int) {
-            state.members[index].presence = .down(since: now.advanced(byMilliseconds: -7_500_000), reason: "connection refused")
+            state.members[index].presence = .down(since: now.earlier(by: .minutes(125)), reason: "connection refused")
             state.members[index].role = .unknown
             // The leader has lost it, too. The report stays current for the whole scene.
-            let later = now.advanced(byMilliseconds: 3_600_000)
+            let later = now.later(by: .minutes(60))
             let contact = PeerContact(id: Sample.id(index), isConnected: false, quietMilliseconds: nil, at: later)
             state.members[2].peers = [contact]
         }

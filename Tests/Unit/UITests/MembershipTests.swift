@@ -57,7 +57,7 @@ extension Sample {
             state.members[2].role = .unknown
             state.members[2].hearsLeader = false
         }
-        session.tell(.events([ClusterEvent(id: 80, at: now.advanced(byMilliseconds: 1_200), kind: .leaderLost(previous: "n3", term: 12))]))
+        session.tell(.events([ClusterEvent(id: 80, at: now.later(by: .milliseconds(1_200)), kind: .leaderLost(previous: "n3", term: 12))]))
     }
 }
 
@@ -154,7 +154,7 @@ extension Sample {
         (state.members[0].presence, state.members[0].role, state.members[0].term) = (.answers, .follower, 13)
         (state.members[2].role, state.members[2].hearsLeader, state.members[2].term) = (.leader, true, 13)
         session.tell(.events([ClusterEvent(id: 90, at: session.model.now, kind: .memberUp(member: "n1", afterMilliseconds: 130_000)),
-                              ClusterEvent(id: 91, at: session.model.now.advanced(byMilliseconds: 900), kind: .elected(leader: "n3", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: 131_000, toleranceMilliseconds: 250))]))
+                              ClusterEvent(id: 91, at: session.model.now.later(by: .milliseconds(900)), kind: .elected(leader: "n3", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: 131_000, toleranceMilliseconds: 250))]))
         session.tell(.cluster(state))
         #expect(session.model.elections.elections.last?.causeText == "majority lost: n1 n2 down")
         #expect(session.model.elections.pending == nil)
@@ -193,7 +193,7 @@ extension Sample {
         { state, now in
             state.members[0].presence = .unknown(since: now, reason: "no answer within 1 s")
             state.members[0].role = .unknown
-            state.members[2].peers = [PeerContact(id: Sample.id(0), isConnected: isConnected, quietMilliseconds: quiet, at: now.advanced(byMilliseconds: 12_000))]
+            state.members[2].peers = [PeerContact(id: Sample.id(0), isConnected: isConnected, quietMilliseconds: quiet, at: now.later(by: .seconds(12)))]
         }
     }
 
@@ -251,7 +251,7 @@ extension Sample {
         Sample.polled(&session) { _, _ in }
         let now = session.model.now
         session.tell(.events([ClusterEvent(id: 70, at: now, kind: .memberUnreachable(member: "n3", reason: "no answer within 1 s", wasLeader: true))]))
-        session.tell(.events([ClusterEvent(id: 71, at: now.advanced(byMilliseconds: 900), kind: .elected(leader: "n1", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: nil, toleranceMilliseconds: 250))]))
+        session.tell(.events([ClusterEvent(id: 71, at: now.later(by: .milliseconds(900)), kind: .elected(leader: "n1", previous: "n3", fromTerm: 12, term: 13, unavailableMilliseconds: nil, toleranceMilliseconds: 250))]))
         #expect(session.model.elections.elections.last?.causeText == "n3 stopped responding")
     }
 }

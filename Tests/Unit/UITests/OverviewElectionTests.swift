@@ -35,7 +35,7 @@ import Testing
     @Test func theTimersDrainWithoutALeader() {
         var session = Self.session(until: FrameScript.stranded)
         let before = Self.bars(session)
-        #expect(session.model.nextDeadline == session.model.now.advanced(byMilliseconds: 50))
+        #expect(session.model.nextDeadline == session.model.now.later(by: .milliseconds(50)))
         session.wait(4_000)
         #expect((1..<before).contains(Self.bars(session)), "\(before)\n\(session.screen)")
     }
@@ -44,13 +44,13 @@ import Testing
         var session = Session(Size(columns: 160, rows: 48))
         session.press("1")
         let start = session.model.now
-        #expect(session.model.nextDeadline == start.advanced(byMilliseconds: 1_000), "no member reports heartbeats")
+        #expect(session.model.nextDeadline == start.later(by: .seconds(1)), "no member reports heartbeats")
         Sample.samples(&session)
-        #expect(session.model.nextDeadline == start.advanced(byMilliseconds: 250))
+        #expect(session.model.nextDeadline == start.later(by: .milliseconds(250)))
         session.wait(300)
-        #expect(session.model.nextDeadline == start.advanced(byMilliseconds: 500))
+        #expect(session.model.nextDeadline == start.later(by: .milliseconds(500)))
         session.press("t")
-        #expect(session.model.nextDeadline == start.advanced(byMilliseconds: 1_000))
+        #expect(session.model.nextDeadline == start.later(by: .seconds(1)))
     }
 
     @Test func requestsTravelBetweenTheCandidates() throws {
@@ -147,7 +147,7 @@ import Testing
             for revision in 1...50 * second - 13 where revision > 50 * second - 63 {
                 rates.leaveOut(canaryRevision: Revision(revision))
             }
-            rates.advance(to: start.advanced(byMilliseconds: second * 1_000))
+            rates.advance(to: start.later(by: .milliseconds(second * 1_000)))
             #expect(rates.perSecond.last == 0, "\(rates.perSecond)")
         }
     }

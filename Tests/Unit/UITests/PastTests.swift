@@ -30,13 +30,13 @@ import Testing
     @Test(
         arguments: [
             ("", PastPhrase.now), (" Now ", .now), ("48102", .revision(48_102)), ("#48,102", .revision(48_102)), ("rev 48 102", .revision(48_102)), ("-500", .back(500)),
-            ("20m", .time(now.advanced(byMilliseconds: -1_200_000))), ("20 minutes ago", .time(now.advanced(byMilliseconds: -1_200_000))),
-            ("1h30m", .time(now.advanced(byMilliseconds: -5_400_000))), ("2 Days", .time(now.advanced(byMilliseconds: -172_800_000))),
-            ("2025-11-23 18:40", .time(now.advanced(byMilliseconds: -127_000))), ("2025-11-23T18:42:06.5Z", .time(now.advanced(byMilliseconds: -500))),
-            ("2025-11-23 19:40 +01:00", .time(now.advanced(byMilliseconds: -127_000))), ("yesterday 18:40", .time(now.advanced(byMilliseconds: -127_000 - 86_400_000))),
+            ("20m", .time(now.earlier(by: .minutes(20)))), ("20 minutes ago", .time(now.earlier(by: .minutes(20)))),
+            ("1h30m", .time(now.earlier(by: .minutes(90)))), ("2 Days", .time(now.earlier(by: .minutes(2880)))),
+            ("2025-11-23 18:40", .time(now.earlier(by: .seconds(127)))), ("2025-11-23T18:42:06.5Z", .time(now.earlier(by: .milliseconds(500)))),
+            ("2025-11-23 19:40 +01:00", .time(now.earlier(by: .seconds(127)))), ("yesterday 18:40", .time(now.later(by: .milliseconds(-127_000 - 86_400_000)))),
             ("2024-02-29", .time(Moment(milliseconds: 1_709_164_800_000))), ("29.02.2024", .time(Moment(milliseconds: 1_709_164_800_000))),
             ("2024/02/29", .time(Moment(milliseconds: 1_709_164_800_000))), ("02/29/2024", .time(Moment(milliseconds: 1_709_164_800_000))),
-            ("29/02/2024 00:01", .time(Moment(milliseconds: 1_709_164_860_000))), ("48.102", .revision(48_102)), ("1.5h", .time(now.advanced(byMilliseconds: -5_400_000))),
+            ("29/02/2024 00:01", .time(Moment(milliseconds: 1_709_164_860_000))), ("48.102", .revision(48_102)), ("1.5h", .time(now.earlier(by: .minutes(90)))),
         ] as [(String, PastPhrase)])
     func phrases(text: String, expected: PastPhrase) { #expect(PastPhrase(text, now: Self.now, zone: 0) == expected) }
 
@@ -59,8 +59,8 @@ import Testing
 
     /// 18:42:07 UTC, in a zone an hour ahead.
     @Test func aTimeOfDayIsTheLastOneOfThatName() {
-        #expect(PastPhrase("19:40", now: Self.now, zone: 3_600) == .time(Self.now.advanced(byMilliseconds: -127_000)))
-        #expect(PastPhrase("19:43", now: Self.now, zone: 3_600) == .time(Self.now.advanced(byMilliseconds: -127_000 + 180_000 - 86_400_000)))
+        #expect(PastPhrase("19:40", now: Self.now, zone: 3_600) == .time(Self.now.earlier(by: .seconds(127))))
+        #expect(PastPhrase("19:43", now: Self.now, zone: 3_600) == .time(Self.now.later(by: .milliseconds(-127_000 + 180_000 - 86_400_000))))
     }
 
     @Test func theWholeTreeIsAsItWasAndNothingIsWrittenThere() {

@@ -24,7 +24,7 @@ import Testing
         let session = Self.session(until: FrameScript.stranded)
         // 100 ms at normal speed and 3 s in slow motion have passed of 1,201 ms.
         #expect(session.screen.contains("The timer of n1 runs out first, in 800 ms."), "\(session.screen)")
-        #expect(session.model.nextDeadline == session.model.now.advanced(byMilliseconds: 50))
+        #expect(session.model.nextDeadline == session.model.now.later(by: .milliseconds(50)))
     }
 
     @Test func aHeldPictureIsNotRedrawn() {
@@ -33,7 +33,7 @@ import Testing
         let timers = session.model.electionsScreen.picture.nodes.map(\.timer)
         session.wait(60_000)
         #expect(session.model.electionsScreen.picture.nodes.map(\.timer) == timers)
-        #expect(session.model.electionsScreen.due == session.model.now.advanced(byMilliseconds: 500))
+        #expect(session.model.electionsScreen.due == session.model.now.later(by: .milliseconds(500)))
         #expect(!session.model.isAnimated)
     }
 
@@ -166,7 +166,7 @@ import Testing
         var script = story.script
         script.fault(1_200_000, .kill(FrameScript.id(3)))
         script.cluster(1_200_000) { [start = session.model.now] in
-            $0.members[2].presence = .down(since: start.advanced(byMilliseconds: 1_200), reason: "killed")
+            $0.members[2].presence = .down(since: start.later(by: .milliseconds(1_200)), reason: "killed")
         }
         script.play(to: &session, until: 1_300_000)
         session.type("4ee")

@@ -164,7 +164,7 @@ import Testing
         func replay(_ elections: [Int64], loaded: Int = 100) -> DataEvent {
             .replay(
                 ReplayState(
-                    start: now, end: now.advanced(byMilliseconds: 60_000), position: now, isPlaying: false, speed: 1, elections: elections.map { now.advanced(byMilliseconds: $0) },
+                    start: now, end: now.later(by: .minutes(1)), position: now, isPlaying: false, speed: 1, elections: elections.map { now.later(by: .milliseconds($0)) },
                     loadedPercent: loaded))
         }
         session.tell(replay([600]))

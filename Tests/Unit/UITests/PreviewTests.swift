@@ -96,7 +96,7 @@ import Testing
     @Test func aCertificateShowsItsExpiry() {
         let now = Moment(milliseconds: 0)
         func text(days: Int64) -> String {
-            let kind = ValueSummary.Kind.certificate(expires: now.advanced(byMilliseconds: days * 86_400_000))
+            let kind = ValueSummary.Kind.certificate(expires: now.later(by: .milliseconds(days * 86_400_000)))
             return ValueSummary(kind: kind, text: [], sizeBytes: 1, digest: 0).spans(width: 40, now: now, .dim)[0].text
         }
         #expect(text(days: 212) == "certificate, expires in 212 d" && text(days: -3) == "certificate, expired 3 d ago")

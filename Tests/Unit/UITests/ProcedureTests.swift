@@ -50,7 +50,7 @@ import Testing
         Self.fail(&procedure, "etcdserver: permission denied")
         #expect(procedure.state == .stopped && procedure.steps[place].progress == .failed("etcdserver: permission denied"))
         #expect(procedure.steps.prefix(place).allSatisfy { $0.progress == .done("fact") } && procedure.steps.dropFirst(place + 1).allSatisfy { $0.progress == .open })
-        #expect(procedure.next(cluster, at: Self.start.advanced(byMilliseconds: 3_600_000)) == nil)
+        #expect(procedure.next(cluster, at: Self.start.later(by: .minutes(60))) == nil)
         var skipping = procedure
         procedure.resume()
         for act in Self.acts[place...] {
@@ -169,7 +169,7 @@ import Testing
         // The leader knows better, and changes its mind.
         Self.fail(&procedure, "etcdserver: can only promote a learner member which is in sync with leader")
         #expect(procedure.state == .running && procedure.next(cluster, at: Self.start) == nil)
-        #expect(procedure.next(cluster, at: Self.start.advanced(byMilliseconds: 1_000)) == .promote(0xabc))
+        #expect(procedure.next(cluster, at: Self.start.later(by: .seconds(1))) == .promote(0xabc))
         Self.done(&procedure)
         #expect(procedure.next(cluster, at: Self.start) == nil && procedure.state == .finished)
     }
@@ -184,9 +184,9 @@ import Testing
                 tries += 1
                 procedure.ended(.failure(Procedure.Refused(reason: "etcdserver: unhealthy cluster")), at: now)
             }
-            now = now.advanced(byMilliseconds: 500)
+            now = now.later(by: .milliseconds(500))
         }
-        #expect(tries == 31 && procedure.state == .stopped && now - Self.start > 20_000)
+        #expect(tries == 31 && procedure.state == .stopped && now.since(Self.start) > .seconds(20))
     }
 
     /// Somebody else may have done it, or an answer was lost.

@@ -135,10 +135,10 @@ import Testing
         #expect(last() == .speed(0.5))
         let here = session.model.now
         session.press(KeyPress(.right))
-        #expect(last() == .seek(here.advanced(byMilliseconds: 5_000)))
+        #expect(last() == .seek(here.later(by: .seconds(5))))
         // A key held down: each jump goes on from the one before, whether that was heard already or not.
         session.press(KeyPress(.right), KeyPress(.right))
-        #expect(last() == .seek(here.advanced(byMilliseconds: 15_000)))
+        #expect(last() == .seek(here.later(by: .seconds(15))))
         session.press(KeyPress(.left), KeyPress(.left), KeyPress(.left), KeyPress(.left))
         #expect(last() == .seek(Self.start))
         session.press(KeyPress("}"))

@@ -72,8 +72,8 @@ enum Scene: String, CaseIterable {
             s.press(KeyPress("b"), KeyPress(")"), KeyPress("c"))
         case .replay:
             run(.elections, &s)
-            s.tell(.replay(ReplayState(start: s.model.now.advanced(byMilliseconds: -59_900), end: s.model.now.advanced(byMilliseconds: 40_000), position: s.model.now, isPlaying: true, speed: 2,
-                                       elections: [-53_889, -37_786, -13_551, 22_000].map { s.model.now.advanced(byMilliseconds: $0) })))
+            s.tell(.replay(ReplayState(start: s.model.now.earlier(by: .milliseconds(59_900)), end: s.model.now.later(by: .seconds(40)), position: s.model.now, isPlaying: true, speed: 2,
+                                       elections: [-53_889, -37_786, -13_551, 22_000].map { s.model.now.later(by: .milliseconds($0)) })))
         case .electionsPolled:
             s.tell(.cluster(s.model.cluster))
             s.press(KeyPress("4"))
@@ -182,7 +182,7 @@ enum Scene: String, CaseIterable {
             let now = s.model.now
             let events = (0..<40).map { (index: Int) -> ReceivedEvent in
                 let key = Key("/app/web/cfg/" + ["flags", "limits", "motd"][index % 3])
-                return ReceivedEvent(at: now.advanced(byMilliseconds: Int64(index - 40) * 20), revision: 71_000 + Int64(index), isDelete: index % 9 == 4, key: key, value: Array("{\"rps\":\(index)}".utf8),
+                return ReceivedEvent(at: now.later(by: .milliseconds(Int64(index - 40) * 20)), revision: 71_000 + Int64(index), isDelete: index % 9 == 4, key: key, value: Array("{\"rps\":\(index)}".utf8),
                                   previousValue: nil, version: Int64(index + 2), lease: 0)
             }
             s.tell(.watch(WatchID(number: 2), .events(events)))

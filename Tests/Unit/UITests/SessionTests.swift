@@ -279,7 +279,7 @@ import Testing
 
     @Test func aClockSetBackStopsNothing() {
         var session = Self.at("/app/web/cfg/flags")
-        let earlier = session.model.now.advanced(byMilliseconds: -3_600_000)
+        let earlier = session.model.now.earlier(by: .minutes(60))
         _ = update(&session.model, .tick, at: earlier)
         #expect(session.model.now == earlier)
         session.press(KeyPress("j"))

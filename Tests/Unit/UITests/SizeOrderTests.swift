@@ -42,7 +42,7 @@ import Testing
     @Test func aScanShowsItsProgressAndEscapeStopsIt() throws {
         var session = Self.atJobs()
         session.type("f")
-        _ = update(&session.model, .tick, at: session.model.now.advanced(byMilliseconds: 400))
+        _ = update(&session.model, .tick, at: session.model.now.later(by: .milliseconds(400)))
         let request = try #require(session.model.keys.search?.request)
         session.tell(.search(request, .found(KeyMatches(limit: 1), scanned: 2, isFinished: false)))
         #expect(session.screen.contains("scanned 2 of 3…"), "\(session.screen)")

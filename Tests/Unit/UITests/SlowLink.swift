@@ -61,11 +61,11 @@ struct SlowLink {
     }
 
     mutating func wait(_ milliseconds: Int64) {
-        let end = session.model.now.advanced(byMilliseconds: milliseconds)
+        let end = session.model.now.later(by: .milliseconds(milliseconds))
         deliver()
         while session.model.now < end {
             let times = [commands.first?.due, changes.first?.due, session.model.nextDeadline] + responses.map(\.due)
-            let next = max(times.compactMap(\.self).min() ?? end, session.model.now.advanced(byMilliseconds: 10))
+            let next = max(times.compactMap(\.self).min() ?? end, session.model.now.later(by: .milliseconds(10)))
             act(.tick, at: min(end, next))
             deliver()
         }
@@ -92,7 +92,7 @@ struct SlowLink {
     }
 
     private mutating func due() -> Moment {
-        session.model.now.advanced(byMilliseconds: .random(in: delay, using: &random))
+        session.model.now.later(by: .milliseconds(.random(in: delay, using: &random)))
     }
 
     private mutating func deliver() {

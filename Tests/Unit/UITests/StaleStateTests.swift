@@ -18,7 +18,7 @@ import Testing
         session.type(":go /svc/api/10.0.0.1:8080\n")
         session.wait(500)
         let lease = try #require(session.model.screens[KeysScreen.self].value.current?.lease)
-        let then = session.model.now.advanced(byMilliseconds: -60_000)
+        let then = session.model.now.earlier(by: .minutes(1))
         session.model.world.leases = [LeaseState(id: lease, grantedSeconds: 30, leftSeconds: 25, sampledAt: then)]
         #expect(!screen(session).contains("has ended"))
         session.model.world.leases[0].leftSeconds = -1

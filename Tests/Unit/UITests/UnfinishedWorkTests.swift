@@ -13,7 +13,7 @@ import Testing
 
     private static func next(offered edit: UnsavedEdit, mode: WriteMode = .readWrite) -> Session {
         var session = Session(mode: mode)
-        let savedAt: Moment = session.model.now.advanced(byMilliseconds: -3 * 86_400_000)
+        let savedAt: Moment = session.model.now.earlier(by: .milliseconds(3 * 86_400_000))
         session.model.offer([UnfinishedWork(folder: "/state/1", content: .edit(edit), savedAt: savedAt)])
         return session
     }

@@ -5,7 +5,7 @@ import Testing
 /// Every combination of evidence about one member of three, and the verdict that follows.
 @Suite struct VerdictTests {
     private static let now = Moment(milliseconds: 1_763_923_327_000)
-    private static func ago(_ milliseconds: Int64) -> Moment { now.advanced(byMilliseconds: -milliseconds) }
+    private static func ago(_ milliseconds: Int64) -> Moment { now.earlier(by: .milliseconds(milliseconds)) }
 
     // MARK: The evidence
 

@@ -92,7 +92,7 @@ extension Tester {
     /// or it is not the recording of a test.
     static func firstFailure(in recording: Recording) -> Moment? {
         // The first step is announced when the nodes have started. The lines with reports are longer than this.
-        let (startLimit, lineLimit) = (recording.header.start.advanced(byMilliseconds: 60_000), 8_000)
+        let (startLimit, lineLimit) = (recording.header.start.later(by: .minutes(1)), 8_000)
         var starts: [String: Moment] = [:]
         var notes: [String] = []
         let decoder = JSONDecoder()

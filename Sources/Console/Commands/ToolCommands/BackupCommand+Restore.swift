@@ -194,7 +194,7 @@ extension BackupCommand {
             if let at { Say.out("--at was read as \(Self.time(at))") }
             if let last = outcome.lastChange { Say.out("its last change was seen at \(Self.time(last))") }
             if let next = outcome.nextChange {
-                let blur = next.at - next.since
+                let blur = next.at.since(next.since).milliseconds
                 Say.out(
                     "the next one, left out, was seen at \(Self.time(next.at))"
                         + (blur > 5_000 ? ", and may have happened up to \(Format.age(milliseconds: blur)) before" : ""))

@@ -44,7 +44,7 @@ struct CertificateChecks: Sendable {
         var probes: [Probe] = []
         // The files may have been renewed, so they are read again before the old dates count against them.
         let endsSoon = own.contains { $0.alert(at: now) != nil }
-        if endsSoon || ownSentAt.map({ !(0..<Self.retryMilliseconds).contains(now - $0) }) ?? true {
+        if endsSoon || ownSentAt.map({ !(0..<Self.retryMilliseconds).contains(now.since($0).milliseconds) }) ?? true {
             ownSentAt = now
             probes.append(.ownCertificates)
         }
@@ -57,7 +57,7 @@ struct CertificateChecks: Sendable {
         for port in ports where isLocal || given.contains(port.endpoint) || !port.endpoint.isLoopback {
             guard let member = members.first(where: { $0.id == port.member }) else { continue }
             let interval = interval(of: port, member, at: now)
-            if port.triedAt.map({ !(0..<interval).contains(now - $0) }) ?? true {
+            if port.triedAt.map({ !(0..<interval).contains(now.since($0).milliseconds) }) ?? true {
                 probes.append(.certificates(port.endpoint))
             }
         }

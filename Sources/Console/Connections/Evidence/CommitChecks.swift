@@ -16,7 +16,7 @@ struct CommitChecks: Sendable {
 
     /// - Parameter serving: the members that have served a read. The others could not commit either.
     mutating func probes(about serving: [ProbedMember], at now: Moment) -> [Probe] {
-        let isRecent = sentAt.map { (0..<Self.intervalMilliseconds).contains(now - $0) } ?? false
+        let isRecent = sentAt.map { (0..<Self.intervalMilliseconds).contains(now.since($0).milliseconds) } ?? false
         let isDecided = !probed.isEmpty && probed.allSatisfy { $0.outcome != nil }
         if isRecent, isDecided, failingSince == nil, !serving.isEmpty { return [] }
         turn += 1
@@ -51,7 +51,7 @@ struct CommitChecks: Sendable {
         let since = failingSince ?? checks.now
         failingSince = since
         let failing = failed.map(\.member)
-        let isConfirmed = checks.now - since >= ServiceChecks.graceMilliseconds
+        let isConfirmed = checks.now.since(since).milliseconds >= ServiceChecks.graceMilliseconds
         let text = "\(failing.subject("serves", "serve")) reads, and cannot commit an entry (\(reason))"
         checks.add(.commits, isConfirmed ? .fails : .open, failing.ids, text)
     }

@@ -23,7 +23,7 @@ struct HashChecks: Sendable {
     /// A store up to this size takes about a tenth of a second.
     static let smallBytes: Int64 = 100 << 20
     private static let smallIntervalMilliseconds: Int64 = 10 * 60_000
-    private static let largeIntervalMilliseconds: Int64 = 6 * 3_600_000
+    private static let largeInterval: TimeSpan = .minutes(360)
     /// The interval after a difference or a refusal, which a repair or a login may end.
     private static let retryMilliseconds: Int64 = 30_000
     /// A compaction between the members' responses spoils a try.
@@ -89,10 +89,10 @@ struct HashChecks: Sendable {
         let candidates = Self.candidates(members)
         guard candidates.count > 1 else { return false }
         if isOpen { return true }
-        if isLarge { return now - (lastAt ?? start) >= Self.largeIntervalMilliseconds }
+        if isLarge { return now.since(lastAt ?? start) >= Self.largeInterval }
         guard let lastAt, covered.isSuperset(of: candidates.ids) else { return true }
         let isSettled = results.allSatisfy { $0.state == .holds }
-        return now - lastAt >= (isSettled ? Self.smallIntervalMilliseconds : Self.retryMilliseconds)
+        return now.since(lastAt).milliseconds >= (isSettled ? Self.smallIntervalMilliseconds : Self.retryMilliseconds)
     }
 
     private var isOpen: Bool { results.contains { $0.state == .open } }

@@ -6,7 +6,7 @@ import QuarterdeckMonitoring
 /// Finds members that restart again and again. Such a member may work whenever it is probed.
 struct RestartChecks: Sendable {
     /// A member counts as stable when it has run for this long.
-    private static let stableMilliseconds: Int64 = 15_000
+    private static let stableTime: TimeSpan = .seconds(15)
     /// The members of a new cluster start within this time of each other.
     private static let foundingMilliseconds: Int64 = 5_000
     /// Two starts in a minute are a loop, and so are three in ten minutes. It ends when the member has run that long.
@@ -60,8 +60,8 @@ struct RestartChecks: Sendable {
                 let reason =
                     member.metrics == nil ? member.metricsAbsence : "\(member.name) does not report its start"
                 checks.add(.restarts, .unchecked, [member.id], reason)
-            } else if let last = own.last?.at, now - last < Self.stableMilliseconds {
-                let text = "\(member.name) started \(Format.age(milliseconds: now - last)) ago"
+            } else if let last = own.last?.at, now.since(last) < Self.stableTime {
+                let text = "\(member.name) started \(Format.age(now.since(last))) ago"
                 checks.add(.restarts, .open, [member.id], text)
             } else {
                 stable.append(member)
@@ -78,17 +78,17 @@ struct RestartChecks: Sendable {
     ) -> String? {
         let known: [Moment] = own.filter { !$0.isPlanned }.map(\.at)
         for (starts, span) in Self.loops.reversed() {
-            let recent = known.filter { now - $0 < span }
+            let recent = known.filter { now.since($0).milliseconds < span }
             guard recent.count >= starts, let first = recent.first else { continue }
-            return "\(member.name) has started \(recent.count) times in \(Format.age(milliseconds: now - first))"
+            return "\(member.name) has started \(recent.count) times in \(Format.age(now.since(first)))"
         }
         // A one-time check has not seen the earlier restarts, but the other members have counted them.
-        guard known.count == own.count, let last = known.last, now - last < Self.stableMilliseconds else { return nil }
+        guard known.count == own.count, let last = known.last, now.since(last) < Self.stableTime else { return nil }
         for peer in all where peer.id != member.id {
             guard let page = peer.metrics, let uptime = page.uptimeMilliseconds else { continue }
             let count = Int64(page.reading.disconnections[member.id] ?? 0)
             guard count >= 3, uptime / count < 200_000 else { continue }
-            return "\(member.name) started \(Format.age(milliseconds: now - last)) ago, and \(peer.name) has lost it "
+            return "\(member.name) started \(Format.age(now.since(last))) ago, and \(peer.name) has lost it "
                 + "\(count) times in \(Format.age(milliseconds: uptime))"
         }
         return nil

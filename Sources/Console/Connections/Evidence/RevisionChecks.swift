@@ -6,7 +6,7 @@ import QuarterdeckModel
 /// A busy one rarely has, but a linearizable read must not return a lower revision than an earlier one.
 struct RevisionChecks: Sendable {
     /// A comparison of a member that serves no reads counts for this long. Under load it is rarely possible.
-    private static let maxAgeMilliseconds: Int64 = 10 * 60_000
+    private static let maxAge: TimeSpan = .minutes(10)
 
     private var comparedAt: [MemberID: Moment] = [:]
 
@@ -23,7 +23,7 @@ struct RevisionChecks: Sendable {
         }
         let now = checks.now
         comparedAt = comparedAt.filter { id, at in
-            now - at < Self.maxAgeMilliseconds && members.contains { $0.id == id && $0.endpointStatus != nil }
+            now.since(at) < Self.maxAge && members.contains { $0.id == id && $0.endpointStatus != nil }
         }
         let floor = members.compactMap { $0.revision(\.read) }.max()
         let read = members.filter {

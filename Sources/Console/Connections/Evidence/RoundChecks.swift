@@ -32,7 +32,7 @@ struct RoundChecks: Sendable {
         let name = "\(topic) \(members) \(key)"
         let since = min(earlier[name] ?? now, now)
         current[name] = since
-        add(topic, earlier[name] != nil && now - since >= milliseconds ? outcome : .open, members, text)
+        add(topic, earlier[name] != nil && now.since(since).milliseconds >= milliseconds ? outcome : .open, members, text)
     }
 
     /// As `suspect`, for a fault that the user's own change may explain.

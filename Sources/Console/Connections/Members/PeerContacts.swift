@@ -12,7 +12,7 @@ struct PeerContacts: Sendable {
 
     mutating func read(_ page: MetricsReading, at now: Moment) -> [PeerContact] {
         let peers = Set(page.connectedPeers.keys).union(page.receivedBytes.keys).subtracting([page.member].compactMap(\.self))
-        let isRecent = readAt.map { (0...PeerContacts.recentMilliseconds).contains(now - $0) } ?? false
+        let isRecent = readAt.map { (0...PeerContacts.recentMilliseconds).contains(now.since($0).milliseconds) } ?? false
         let last = readAt
         defer {
             before = Dictionary(uniqueKeysWithValues: peers.map { ($0, page.receivedBytes[$0] ?? 0) })
@@ -24,7 +24,7 @@ struct PeerContacts: Sendable {
             // A restarted process counts from zero. After a clock was set back, nothing can be measured.
             if let old = before[peer], let arrival = arrivals[peer], bytes >= old, arrival <= now {
                 if bytes > old { arrivals[peer] = now }
-                quiet = bytes == old ? now - arrival : isRecent ? 0 : nil
+                quiet = bytes == old ? now.since(arrival).milliseconds : isRecent ? 0 : nil
             } else {
                 arrivals[peer] = now
             }

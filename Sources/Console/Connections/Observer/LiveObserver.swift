@@ -88,7 +88,7 @@ package final class LiveObserver: Sendable {
         }
         if let deadline = output.deadline, state.timer.map({ deadline < $0 }) ?? true {
             state.timer = deadline
-            tasks.add { [self] in await fire(deadline, after: deadline - now) }
+            tasks.add { [self] in await fire(deadline, after: deadline.since(now).milliseconds) }
         }
         state.listener(output)
         return output.lost

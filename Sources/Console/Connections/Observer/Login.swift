@@ -55,7 +55,7 @@ struct Login: Sendable {
     /// Whether probes should wait for a member that may not have applied the login. Each pause doubles the token's age.
     func pauses(_ schedule: inout Schedule) -> Bool {
         guard let last, let earlyRejection else { return false }
-        let pause = (earlyRejection - last.at).clamped(to: 10...Self.applyMilliseconds)
+        let pause = earlyRejection.since(last.at).milliseconds.clamped(to: 10...Self.applyMilliseconds)
         return !schedule.hasPassed(pause, since: earlyRejection)
     }
 
@@ -75,11 +75,13 @@ struct Login: Sendable {
     mutating func excuses(_ refusal: Refusal, of probe: Probe, _ schedule: Schedule) -> Bool {
         guard hasPassword, isTokenRejected(by: refusal) else { return false }
         if isAwaited || !schedule.wasSent(probe, after: mark) { return true }
-        if let last, let sentAt = schedule.sentAt(probe), (0..<Self.applyMilliseconds).contains(sentAt - last.at) {
+        if let last, let sentAt = schedule.sentAt(probe),
+            (0..<Self.applyMilliseconds).contains(sentAt.since(last.at).milliseconds)
+        {
             earlyRejection = schedule.now
             return true
         }
-        isTokenStale = last.map { !(0..<pauseMilliseconds).contains(schedule.now - $0.at) } ?? false
+        isTokenStale = last.map { !(0..<pauseMilliseconds).contains(schedule.now.since($0.at).milliseconds) } ?? false
         return isTokenStale
     }
 

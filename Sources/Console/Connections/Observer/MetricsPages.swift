@@ -22,13 +22,13 @@ package struct MemberPage: Sendable {
             commits: MetricsReading.difference(reading.backendCommit, nil), uptimeMilliseconds: uptimeMilliseconds)
     }
 
-    var uptimeMilliseconds: Int64? { startedAt.map { max(0, at - $0) } }
+    var uptimeMilliseconds: Int64? { startedAt.map { max(0, at.since($0).milliseconds) } }
 
     private var process: ProcessStart? {
         // The member has read its clock between request and response. Take the least offset that this allows.
         let offset: Int64? = serverTime.map { time in
             let second = Moment(milliseconds: time.seconds * 1_000)
-            return max(second - time.answered, min(0, second - time.asked + 999))
+            return max(second.since(time.answered).milliseconds, min(0, second.since(time.asked).milliseconds + 999))
         }
         return reading.startMoment.map { ProcessStart(reported: $0, seenAt: at, offsetMilliseconds: offset ?? 0) }
     }
@@ -64,7 +64,7 @@ struct MetricsPages: Sendable {
             if !isNewProcess, let known { page.startedAt = known }
             peers = contacts.read(new.reading, at: new.at)
             if let time = new.serverTime { clock.receive(time) }
-            let span = new.at - base.at
+            let span = new.at.since(base.at).milliseconds
             guard !(0..<Self.shortestSampleMilliseconds).contains(span) else { return nil }
             let old = exchange(&base, with: new)
             hasSample = true

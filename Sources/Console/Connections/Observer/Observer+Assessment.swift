@@ -11,7 +11,9 @@ extension Observer {
     private static let resumeMilliseconds: Int64 = 3_000
 
     mutating func assessIfDue() {
-        if assessedAt.map({ !(0..<Self.intervalMilliseconds / 2).contains(now - $0) }) ?? true { assess() }
+        if assessedAt.map({ !(0..<Self.intervalMilliseconds / 2).contains(now.since($0).milliseconds) }) ?? true {
+            assess()
+        }
     }
 
     mutating func assess() {
@@ -34,7 +36,8 @@ extension Observer {
     private var isUserAtWork: Bool { isSlowed || evidence.excusedUntil.contains { $1 > now && isMember($0) } }
 
     mutating func recordProblems() {
-        let isStale: Bool = resumedAt.map { (0..<Self.resumeMilliseconds).contains(now - $0) } ?? false
+        let isStale: Bool =
+            resumedAt.map { (0..<Self.resumeMilliseconds).contains(now.since($0).milliseconds) } ?? false
         guard knowledge.cluster.kind == .attached, !isUserAtWork, !isStale else { return }
         trouble.take(cluster.problems(at: now), isConfirmed: !options.polling.isContinuous, at: now)
     }
@@ -90,7 +93,7 @@ extension Observer {
             (.timedCommit(let endpoint), .commit(.noResponse(let silence))):
             guard silence.cause == .unknown else { return }
             timed = (.ownWrite, endpoint)
-        case (.page, _): return pageDurationMilliseconds = now - sentAt
+        case (.page, _): return pageDurationMilliseconds = now.since(sentAt).milliseconds
         default: return
         }
         // A member that the user defragments or restarts may be slow.

@@ -7,7 +7,7 @@ import QuarterdeckMonitoring
 extension Observer {
     struct Contact: Sendable {
         /// The cluster counts as lost after this time without any response.
-        fileprivate static let timeoutMilliseconds: Int64 = 2_500
+        fileprivate static let timeout: TimeSpan = .milliseconds(2_500)
 
         var identity = IdentityChecks()
         /// The last response of any member, or the start of the observer.
@@ -140,7 +140,7 @@ extension Observer {
                 return
             }
             let isCertain = !contact.hasResponse && !silences.contains(where: \.mayPass)
-            guard isCertain || now - contact.lastResponseAt >= Contact.timeoutMilliseconds else { return }
+            guard isCertain || now.since(contact.lastResponseAt) >= Contact.timeout else { return }
             guard contact.blocked.isEmpty else { return setLost(ConnectionState.blocked) }
             let each = statuses.map { "\($0.endpoint.text): \($0.silence?.reason ?? "")" }
             return setLost(contact.hasResponse ? silences[0].reason : each.joined(separator: ", "))

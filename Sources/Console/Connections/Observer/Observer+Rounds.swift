@@ -171,7 +171,7 @@ extension Observer {
             case .claims(let limit): (limit, cluster.checks?.isDecided == true)
             case .verdict(let limit): (limit, inspection.check.isDecided(cluster, at: now) && !assessment.isOpen)
             }
-        guard (0..<limit).contains(now - inspection.start) else { return true }
+        guard (0..<limit).contains(now.since(inspection.start).milliseconds) else { return true }
         let silences = directory.statuses.compactMap(\.silence)
         guard silences.count == directory.statuses.count else { return isDecided || directory.members.isEmpty }
         // A load balancer may have chosen a member that hangs. The next connection reaches another one.
@@ -224,7 +224,9 @@ extension Observer {
             let test = directory.balancers[endpoint]
             let isSplit = test?.others.contains { $0.clusterID != known.clusterID } == true
             let interval = isSplit ? Self.balancerMilliseconds.split : Self.balancerMilliseconds.calm
-            if test?.at.map({ $0 >= round.start || (0..<interval).contains(now - $0) }) == true { continue }
+            if test?.at.map({ $0 >= round.start || (0..<interval).contains(now.since($0).milliseconds) }) == true {
+                continue
+            }
             schedule.send(.others(behind: known))
             isComplete = false
         }
@@ -244,7 +246,9 @@ extension Observer {
             case .console, .recorder: rounds.isCalm ? Polling.pageMilliseconds.normal : Polling.pageMilliseconds.fast
             }
         for endpoint in pages.endpoints(for: statuses) {
-            let isRecent = pages.outcomes[endpoint]?.value.map { (0..<maxAge).contains(round.start - $0.at) } ?? false
+            let isRecent =
+                pages.outcomes[endpoint]?.value.map { (0..<maxAge).contains(round.start.since($0.at).milliseconds) }
+                ?? false
             let isNew = pages.outcomes[endpoint] != nil && schedule.hasEnded(.page(endpoint), after: round.mark)
             if isRecent || isNew || pages.outcomes[endpoint]?.value.map({ $0.at > round.start }) == true { continue }
             schedule.send(.page(endpoint))

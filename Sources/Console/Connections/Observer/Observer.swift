@@ -77,9 +77,9 @@ package struct Observer: Sendable {
     /// The leader is polled this much later than the others, so that its indices are never older than theirs.
     private static let leaderDelayMilliseconds: Int64 = 10
     /// A timer of a running process is more punctual.
-    private static let lateMilliseconds: Int64 = 200
+    private static let lateLimit: TimeSpan = .milliseconds(200)
     /// A member's stream has a state at least once a second.
-    private static let sampleLifeMilliseconds: Int64 = 2_000
+    private static let sampleLife: TimeSpan = .seconds(2)
 
     private(set) var options: Options
     /// The playground with which the observer began.
@@ -148,7 +148,7 @@ package struct Observer: Sendable {
 
     package mutating func handle(_ input: Input, at now: Moment) -> Output {
         schedule.now = now
-        if let deadline, now - deadline >= Self.lateMilliseconds { resumedAt = now }
+        if let deadline, now.since(deadline) >= Self.lateLimit { resumedAt = now }
         take(input)
         output.events = knowledge.takeEvents()
         history.receive(.events(output.events), at: now)
@@ -249,7 +249,7 @@ package struct Observer: Sendable {
             playground.nodes = nodes
             options.nodes = nodes
             knowledge.setHosted(nodes.map(\.id))
-        case .excuse(let member, let span): evidence.excusedUntil[member] = now.advanced(byMilliseconds: span)
+        case .excuse(let member, let span): evidence.excusedUntil[member] = now.later(by: .milliseconds(span))
         case .members(let list): takeChangedMembers(list)
         case .hashes(let hashes, let revision):
             evidence.hashes.take(hashes.mapValues { .success($0) }, revision: revision, probedMembers, at: now)
@@ -349,7 +349,7 @@ package struct Observer: Sendable {
     private mutating func takeCount(_ outcome: Outcome<Int64>) {
         switch outcome {
         case .success(let keys):
-            let took = now - (schedule.sentAt(.keyCount) ?? now)
+            let took = now.since(schedule.sentAt(.keyCount) ?? now).milliseconds
             count.pauseMilliseconds = max(options.polling.countMilliseconds, took * 100)
             knowledge.cluster.keyCount = keys.clamped(to: 0...Int64(Bounds.index.upperBound))
         case .refused(let refusal): count = (nil, refusal.cause == .rights ? 5 * 60_000 : 30_000)
@@ -433,7 +433,7 @@ package struct Observer: Sendable {
         }
         let statuses = directory.conclusive
         return knowledge.cluster.members.allSatisfy { member in
-            guard member.isUp, let sampledAt = member.sampledAt, now - sampledAt < Self.sampleLifeMilliseconds,
+            guard member.isUp, let sampledAt = member.sampledAt, now.since(sampledAt) < Self.sampleLife,
                 let polled = statuses.first(where: { $0.member == member.id })?.status
             else { return false }
             return polled.raftAppliedIndex.rawValue == member.applied

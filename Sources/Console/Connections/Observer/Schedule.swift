@@ -13,7 +13,7 @@ struct Schedule: Sendable {
     }
 
     /// Entries are kept for this long. No interval is longer.
-    private static let memoryMilliseconds: Int64 = 10 * 60_000
+    private static let memoryTime: TimeSpan = .minutes(10)
 
     private var entries: [Probe: Entry] = [:]
     private var outbox: [Probe] = []
@@ -56,8 +56,8 @@ struct Schedule: Sendable {
 
     /// If the time has not passed yet, its end becomes a deadline. After the clock was set back, it has passed.
     mutating func hasPassed(_ milliseconds: Int64, since start: Moment?) -> Bool {
-        guard let start, (0..<milliseconds).contains(now - start) else { return true }
-        let end = start.advanced(byMilliseconds: milliseconds)
+        guard let start, (0..<milliseconds).contains(now.since(start).milliseconds) else { return true }
+        let end = start.later(by: .milliseconds(milliseconds))
         deadline = min(deadline ?? end, end)
         return false
     }
@@ -78,6 +78,6 @@ struct Schedule: Sendable {
     }
 
     mutating func forgetOldProbes() {
-        entries = entries.filter { [now] in $1.isOpen || now - $1.sentAt < Self.memoryMilliseconds }
+        entries = entries.filter { [now] in $1.isOpen || now.since($1.sentAt) < Self.memoryTime }
     }
 }

@@ -58,11 +58,11 @@ struct FactLists {
     /// A change counts as recent for this long.
     private static let recentMilliseconds: Int64 = 60_000
     /// The same change on several members within this time is one.
-    private static let rolloutMilliseconds: Int64 = 10 * 60_000
+    private static let rolloutTime: TimeSpan = .minutes(10)
     static let changeMemoryMilliseconds: Int64 = 7 * 86_400_000
     /// The signs of trouble may begin this long before the time of a page.
     private static let leadMilliseconds: Int64 = 45_000
-    private static let lateMilliseconds: Int64 = 20_000
+    private static let lateLimit: TimeSpan = .seconds(20)
 
     private let span: TimeRange
     /// The time of the harm itself.
@@ -116,7 +116,7 @@ struct FactLists {
         }
         return all.mostSignificant(.max) { counter in
             // A cause begins with the harm, or before it.
-            let isLate = core != span && counter.span.lowerBound - core.lowerBound > Self.lateMilliseconds
+            let isLate = core != span && counter.span.lowerBound.since(core.lowerBound) > Self.lateLimit
             let factor = share(of: counter.peak.span) * (counter.isFamiliar || isLate ? 0.5 : 1)
             return (counter.name, counter.peak, counter.oddity == nil ? factor : 2.5 * factor)
         }
@@ -218,7 +218,7 @@ struct FactLists {
         var joined: [ClusterChange] = []
         for change in changes {
             let place = joined.suffix(10).lastIndex {
-                $0.text == change.text && !$0.members.isEmpty && change.at - $0.at <= rolloutMilliseconds
+                $0.text == change.text && !$0.members.isEmpty && change.at.since($0.at) <= rolloutTime
             }
             if let place { joined[place].members += change.members } else { joined.append(change) }
         }

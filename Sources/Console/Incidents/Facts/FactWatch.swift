@@ -12,7 +12,7 @@ package struct FactWatch {
     private static let burstRows: Int64 = 4_000
     private static let rowMilliseconds: Int64 = 500
     /// Every page of a report has a line from this time.
-    private static let reminderMilliseconds: Int64 = 15_000
+    private static let reminderInterval: TimeSpan = .seconds(15)
 
     private var cluster = ChangeWatch()
     private var counters: [MemberID: CounterWatch] = [:]
@@ -89,18 +89,18 @@ package struct FactWatch {
         }
         // The lists share the allowance, so that neither displaces the other.
         wholeAt = max(wholeAt, now)
-        let room = max(0, Int(Self.burstRows - (wholeAt - now) / Self.rowMilliseconds))
+        let room = max(0, Int(Self.burstRows - wholeAt.since(now).milliseconds / Self.rowMilliseconds))
         let keptPatterns = patterns.prefix(min(Self.patternLimit, max(room / 2, room - movements.count)))
         let keptMovements = movements.sorted { ($0.rank, $0.row.member) < ($1.rank, $1.row.member) }
             .prefix(room - keptPatterns.count)
-        wholeAt = wholeAt.advanced(
-            byMilliseconds: Int64(keptPatterns.count + keptMovements.count) * Self.rowMilliseconds)
+        wholeAt = wholeAt.later(
+            by: .milliseconds(Int64(keptPatterns.count + keptMovements.count) * Self.rowMilliseconds))
         omittedCount += lines.omittedCount + patterns.count - keptPatterns.count + movements.count - keptMovements.count
         facts.changes = exchange(&changes, with: []).nonEmpty
         facts.patterns = Array(keptPatterns).nonEmpty
         facts.movements = keptMovements.map { named($0.row) }.nonEmpty
         facts.omittedCount = omittedCount > 0 ? exchange(&omittedCount, with: 0) : nil
-        if now - remindedAt >= Self.reminderMilliseconds, !logs.unread.isEmpty {
+        if now.since(remindedAt) >= Self.reminderInterval, !logs.unread.isEmpty {
             facts.unreadLogs = logs.unread
             remindedAt = now
         }
@@ -131,7 +131,7 @@ extension [RecordedEvent] {
         var watch = FactWatch(from: taken)
         var found: [DatedFacts] = []
         for recorded in self {
-            if recorded.at - taken >= FactWatch.periodMilliseconds {
+            if recorded.at.since(taken).milliseconds >= FactWatch.periodMilliseconds {
                 taken = recorded.at
                 found.append((taken, watch.take(at: taken)))
             }

@@ -106,7 +106,7 @@ struct LogWatch {
         for (id, group) in Dictionary(grouping: exchange(&rows, with: [:]).values, by: \.id) {
             guard var past = pasts[id] else { continue }
             let count = Double(group.reduce(0) { $0 + $1.count })
-            let fading = 1 / (1 + Double(max(0, now - past.lastAt)) / Self.memoryMilliseconds)
+            let fading = 1 / (1 + Double(max(0, now.since(past.lastAt).milliseconds)) / Self.memoryMilliseconds)
             past.periods *= fading
             past.lines *= fading
             if past.periods < Self.routinePeriods || count * past.periods > Self.surgeFactor * past.lines {

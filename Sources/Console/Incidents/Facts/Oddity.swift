@@ -147,7 +147,9 @@ extension FactLists {
                 case .members: moment.widened(before: Self.delayMilliseconds, after: Self.membersMilliseconds)
                 default: moment.widened(after: Self.changeMilliseconds)
                 }
-            let alike = changes.filter { $0.text == change.text && abs($0.at - change.at) <= Self.changeMilliseconds }
+            let alike = changes.filter {
+                $0.text == change.text && $0.at.since(change.at).magnitude.milliseconds <= Self.changeMilliseconds
+            }
             return Oddity(kind: .change(change.kind), span: span, text: Self.phrases(of: alike)[0].text, at: change.at)
         }
         let invalid = findings.of(.failedCheck).filter { $0.text.contains("certificate") }.map {
@@ -174,11 +176,11 @@ extension FactLists {
         findings.of(.noLeader).compactMap { outage in
             let starts = findings.of(.restart).filter { $0.touches(outage.span.widened(before: delayMilliseconds)) }
             let absent = findings.of(.down, .silent, .unseen).filter { $0.touches(outage.span) }
-            guard let last = starts.map(\.from).max(), outage.until - last >= delayMilliseconds,
+            guard let last = starts.map(\.from).max(), outage.until.since(last).milliseconds >= delayMilliseconds,
                 absent.allSatisfy({ absence in starts.contains { $0.member == absence.member } })
             else { return nil }
             let names = Format.list(Set(starts.compactMap(\.member)).sorted())
-            let length = Format.span(seconds: (outage.until - last) / 1_000)
+            let length = Format.span(seconds: outage.until.since(last).milliseconds / 1_000)
             let text = "\(names) started again, and \(length) later there was still no leader"
             return Oddity(kind: .noRecovery, span: outage.span, text: text)
         }

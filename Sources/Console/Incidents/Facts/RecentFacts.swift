@@ -42,7 +42,7 @@ package struct RecentFacts {
     }
 
     private mutating func advance(to now: Moment) {
-        guard !(0..<FactWatch.periodMilliseconds).contains(now - takenAt) else { return }
+        guard !(0..<FactWatch.periodMilliseconds).contains(now.since(takenAt).milliseconds) else { return }
         let worst = cluster?.health(at: now).problems.first { $0.severity > .note }?.kind
         // A problem that is older than the console, such as an old release, has no start that it has seen.
         if takenAt == start { firstProblem = worst }
@@ -67,7 +67,7 @@ package struct RecentFacts {
         advance(to: now)
         let span = span(at: now)
         var present = Facts()
-        if now - start >= FactWatch.periodMilliseconds { present.unreadLogs = watch.unreadLogs }
+        if now.since(start).milliseconds >= FactWatch.periodMilliseconds { present.unreadLogs = watch.unreadLogs }
         func time(_ moment: Moment) -> String { Format.time(moment, besides: now, zone: zone) }
         let lists = FactLists(periods + [(now, present)], older: changes, during: span)
             .sections(hasLogs: hasLogs, time: time)

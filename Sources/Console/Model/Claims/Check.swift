@@ -60,7 +60,7 @@ package struct Check: Hashable, Codable, Sendable {
 /// The results of the observer's last round. Each topic has a result for each member that it applies to.
 package struct ClusterChecks: Hashable, Codable, Sendable {
     /// A round counts for this long. The slowest observer makes one in 30 s.
-    package static let lifeMilliseconds: Int64 = 60_000
+    package static let lifetime: TimeSpan = .minutes(1)
     /// A recording cannot bring more than this. A cluster of 9 with every link broken has fewer.
     private static let maxCount = 256
 
@@ -83,13 +83,13 @@ package struct ClusterChecks: Hashable, Codable, Sendable {
     package var isDecided: Bool { at != nil && !list.contains { $0.state == .open } }
     package var failures: [Check] { list.filter { $0.state == .fails } }
 
-    package func isCurrent(at now: Moment) -> Bool { at.map { now - $0 <= ClusterChecks.lifeMilliseconds } ?? false }
+    package func isCurrent(at now: Moment) -> Bool { at.map { now.since($0) <= ClusterChecks.lifetime } ?? false }
 
     /// The results that count now. Without a recent round, no topic is checked.
     package func current(at now: Moment) -> [Check] {
         guard let at else { return Check.Topic.allCases.map { Check($0, .open, [], "no answer yet", at: now) } }
         guard !isCurrent(at: now) else { return list }
-        let reason = "the last check is \(Format.age(milliseconds: now - at)) old"
+        let reason = "the last check is \(Format.age(now.since(at))) old"
         return Check.Topic.allCases.map { Check($0, .unchecked, [], reason, at: at) }
     }
 

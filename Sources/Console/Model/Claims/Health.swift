@@ -44,7 +44,7 @@ package struct Health: Hashable, Sendable {
 
     package var claimLines: [ClaimLine] {
         claims.map {
-            let age = max(0, at - $0.at) / 1_000
+            let age = max(0, at.since($0.at).milliseconds) / 1_000
             return ClaimLine(claim: $0.kind.rawValue, state: $0.state.rawValue, evidence: $0.evidence, ageSeconds: age)
         }
     }

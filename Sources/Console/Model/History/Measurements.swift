@@ -77,7 +77,7 @@ public struct TimedRead: Hashable, Codable, Sendable {
         self.isAnswered = isAnswered
     }
 
-    package var span: ClosedRange<Moment> { at...at.advanced(byMilliseconds: milliseconds) }
+    package var span: ClosedRange<Moment> { at...at.later(by: .milliseconds(milliseconds)) }
 
     fileprivate var bounded: TimedRead {
         TimedRead(node: node, at: at.bounded, milliseconds: milliseconds.boundedCount, isAnswered: isAnswered)
@@ -113,7 +113,7 @@ public struct Echo: Hashable, Codable, Sendable {
         self.milliseconds = milliseconds
     }
 
-    package var span: ClosedRange<Moment> { at...at.advanced(byMilliseconds: milliseconds) }
+    package var span: ClosedRange<Moment> { at...at.later(by: .milliseconds(milliseconds)) }
 
     /// Whether packets were lost on the way. A refusal comes at once.
     package var isLost: Bool {

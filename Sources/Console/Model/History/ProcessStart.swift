@@ -19,24 +19,26 @@ package struct ProcessStart: Hashable, Sendable {
         self.reported = reported
         self.seenAt = seenAt
         let isSkewed: Bool = abs(offsetMilliseconds) > Self.toleranceMilliseconds
-        startedAt = isSkewed ? reported.advanced(byMilliseconds: -offsetMilliseconds) : reported
+        startedAt = isSkewed ? reported.earlier(by: .milliseconds(offsetMilliseconds)) : reported
     }
 
     /// From a state, whose start is older than its Status. nil: the start is not known.
     package init?(_ member: MemberState, at now: Moment) {
         guard let start = member.startedAt else { return nil }
         let responded: Moment = min(now, member.sampledAt ?? (member.isUp ? now : start))
-        self.init(reported: start, seenAt: max(start, responded.advanced(byMilliseconds: -Self.readingMilliseconds)))
+        self.init(reported: start, seenAt: max(start, responded.earlier(by: .milliseconds(Self.readingMilliseconds))))
     }
 
-    private var uptimeMilliseconds: Int64 { seenAt - startedAt }
+    private var uptimeMilliseconds: Int64 { seenAt.since(startedAt).milliseconds }
 
     /// A member has restarted if its counters have fallen, or if its new start is after the earlier reading.
     /// - Parameter haveCountersFallen: nil: they were not compared.
     package func isRestart(after earlier: ProcessStart, haveCountersFallen: Bool? = nil) -> Bool {
         if haveCountersFallen == true { return true }
         let tolerance: Int64 = Self.toleranceMilliseconds
-        guard abs(reported - earlier.reported) > tolerance, earlier.seenAt - startedAt <= tolerance else {
+        guard reported.since(earlier.reported).magnitude.milliseconds > tolerance,
+            earlier.seenAt.since(startedAt).milliseconds <= tolerance
+        else {
             return false
         }
         // A machine that wakes from sleep steps both clocks. Uptime and counters then continue where they were.

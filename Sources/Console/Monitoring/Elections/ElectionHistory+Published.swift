@@ -36,7 +36,7 @@ extension ElectionHistory {
             switch event.kind {
             case .memberDown(let member, let reason, _, _):
                 add(.down(since: event.at, reason: reason), of: member, cluster, at: event.at)
-            case .memberUp(let member, _): add(.up, of: member, cluster, at: event.at)
+            case .memberUp(let member, _): add(.answers, of: member, cluster, at: event.at)
             case .memberUnreachable(let member, let reason, _):
                 add(.unknown(since: event.at, reason: reason), of: member, cluster, at: event.at)
             case .leaderLost: evidence.addVacancy(at: event.at)

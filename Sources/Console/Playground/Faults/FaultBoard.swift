@@ -95,7 +95,7 @@ package actor FaultBoard: FaultControl {
             return text
         }
         let now = Clock.now()
-        let ends = milliseconds.map { now.advanced(byMilliseconds: $0) }
+        let ends = milliseconds.map { now.later(by: .milliseconds($0)) }
         let until = milliseconds.map { ", for \(Format.period(milliseconds: $0))" } ?? ""
         if let index = active.firstIndex(where: { $0.fault == fault }) {
             active[index].ends = ends
@@ -320,7 +320,7 @@ package actor FaultBoard: FaultControl {
 
     private func tellEnd(of fault: ActiveFault) {
         guard let text = FaultText.event(fault.fault, name) else { return }
-        report(.event(.faultOff("ended after \(Format.span(milliseconds: Clock.now() - fault.since)): \(text)")))
+        report(.event(.faultOff("ended after \(Format.span(Clock.now().since(fault.since))): \(text)")))
     }
 
     /// Ends the faults of the nodes that are gone, and applies the others to the new ones.

@@ -7,7 +7,7 @@ import QuarterdeckMonitoring
 /// The nodes of a playground and their roles, as the session's observer knows them.
 package struct PlaygroundNodes: Sendable {
     /// Older answers say nothing about the current state, unless the observer is resting.
-    private static let staleMilliseconds: Int64 = 800
+    private static let staleAge: TimeSpan = .milliseconds(800)
 
     private let host: any NodeHost
     private let observer: LiveObserver
@@ -37,7 +37,7 @@ package struct PlaygroundNodes: Sendable {
             }
             var view = NodeView(id: node.id, process: process, isAnswering: false)
             // The answer may have been given at any time after the request.
-            if let (report, askedAt) = answer, isResting || now - askedAt < Self.staleMilliseconds {
+            if let (report, askedAt) = answer, isResting || now.since(askedAt) < Self.staleAge {
                 view = NodeView(
                     id: node.id, process: process, isAnswering: true, leader: report.leader, term: report.term,
                     commit: report.commit, applied: report.applied, revision: revision ?? 0)

@@ -4,7 +4,7 @@ import QuarterdeckWidgets
 /// A click, as it is remembered to recognize a double click.
 package struct Click: Sendable {
     /// Desktops allow 400 to 500 ms by default. A slow link or a slow hand adds to that.
-    private static let doubleClickMilliseconds: Int64 = 800
+    private static let doubleClickTime: TimeSpan = .milliseconds(800)
 
     private let position: Position
     private var time: Moment
@@ -31,7 +31,7 @@ package struct Click: Sendable {
     /// - Parameter changesCluster: its key does.
     package func isStray(after first: Click, changesCluster: Bool) -> Bool {
         let distance = max(abs(position.column - first.position.column), abs(position.row - first.position.row))
-        guard distance <= 1, abs(time - first.time) < Self.doubleClickMilliseconds else { return false }
+        guard distance <= 1, time.since(first.time).magnitude < Self.doubleClickTime else { return false }
         guard view == first.view, overlay == first.overlay else { return true }
         // It only selects another row.
         if isChoice, self.key == nil, overlay == nil { return false }

@@ -20,7 +20,7 @@ package struct ConsoleLag: Sendable {
 
     /// The console is behind, or was so a moment ago. The reports of a silent program may still be waiting.
     package func isCatchingUp(at now: Moment) -> Bool {
-        isBehind || lastBehindAt.map { (0..<Self.recoveryMilliseconds).contains(now - $0) } ?? false
+        isBehind || lastBehindAt.map { (0..<Self.recoveryMilliseconds).contains(now.since($0).milliseconds) } ?? false
     }
 
     /// Replaces the headline of every view. nil: the console is not behind.

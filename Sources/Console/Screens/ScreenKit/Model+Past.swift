@@ -2,7 +2,7 @@ import QuarterdeckModel
 
 extension Model {
     /// A jump to an election begins this long before it.
-    package static let leadMilliseconds: Int64 = 1_000
+    package static let leadTime: TimeSpan = .seconds(1)
 
     /// Shows a recorded moment in all views.
     package mutating func show(_ moment: Moment) {
@@ -14,7 +14,7 @@ extension Model {
 
     /// Shows the time just before a mark. An incident plays from there on.
     package mutating func show(mark: Moment) {
-        show(mark.advanced(byMilliseconds: -Model.leadMilliseconds))
+        show(mark.earlier(by: Model.leadTime))
         if recorded?.folder != nil { ask(.replay(.play)) }
     }
 }

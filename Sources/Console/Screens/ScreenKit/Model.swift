@@ -43,10 +43,10 @@ public struct Model: Sendable {
     /// When the screen will change, or a command become due, without any further event; nil: nothing is waiting. The runtime sends
     /// `.tick` then. The clock of the header counts, so this is at most a second away; unfocused terminals tick as rarely.
     public var nextDeadline: Moment? {
-        var due = now.advanced(byMilliseconds: 1_000 - ((now.milliseconds % 1_000) + 1_000) % 1_000)
+        var due = now.later(by: .milliseconds(1_000 - ((now.milliseconds % 1_000) + 1_000) % 1_000))
         if let wanted = shownScreen.due(in: self) { due = min(due, wanted) }
         if let pause = console.typingPauseAt { due = min(due, pause) }
-        return max(due, now.advanced(byMilliseconds: 1))
+        return max(due, now.later(by: .milliseconds(1)))
     }
 
     /// The real time between two `.animate` actions, which the runtime sends while `isAnimated` is true.

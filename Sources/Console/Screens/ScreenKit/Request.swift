@@ -67,7 +67,7 @@ package struct PendingRequest: Sendable {
     package var keyCount = 0
 
     package func text(at now: Moment) -> (text: String, slot: Slot) {
-        let age = Format.age(milliseconds: now - since)
+        let age = Format.age(now.since(since))
         if keyCount > 0, !isUnanswered { return ("\(request.verb)… \(Format.count(keyCount)) keys so far", .dim) }
         return isUnanswered ? ("\(request.verb): no answer yet, it may still happen · looking for \(age)", .warn) : ("\(request.verb)… \(age)", .dim)
     }

@@ -83,6 +83,6 @@ extension ConsoleUser {
     /// appeared was not typed ahead: it is meant for the rows as they are.
     package func hasSeen(since start: Moment?) -> Bool {
         guard let start, console.typeAhead == nil else { return false }
-        return !(0..<1_000).contains(now - start)
+        return !(0..<1_000).contains(now.since(start).milliseconds)
     }
 }

@@ -112,7 +112,7 @@ extension Model {
         case .connected:
             guard let heard = clusterHeardAt else { return [Span("◷ connecting", .warn)] }
             if world.lag.isCatchingUp(at: now) { return [Span("◷ catching up", .warn)] }
-            let age = now - heard
+            let age = now.since(heard).milliseconds
             if age > 3 * max(1_000, cluster.periodMilliseconds) {
                 return [Span("◷ \(Format.age(milliseconds: age)) old", .warn)]
             }

@@ -75,7 +75,7 @@ extension Model {
 
     private var nextIncidentObstacle: Obstacle? {
         guard let replay else { return replayObstacle }
-        if marks.contains(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > now }) { return nil }
+        if marks.contains(where: { $0.earlier(by: Model.leadTime) > now }) { return nil }
         if replay.loadedPercent < 100 { return "the recording is still being read: no \(markNoun) after this so far" }
         return marks.contains { $0 > now } ? "the last \(markNoun) comes in a moment" : "no \(markNoun) after this"
     }

@@ -126,7 +126,7 @@ extension Model {
         switch cluster.connection {
         case .connecting: items.append((1, [Span("connecting…", ink(.warn))]))
         case .lost where cluster.file != nil: items.append((1, [Span("✕ not readable", ink(.bad, .bold))]))
-        case .lost(let since, _): items.append((1, [Span("✕ no answer \(Format.age(milliseconds: now - since))", ink(.bad, .bold))]))
+        case .lost(let since, _): items.append((1, [Span("✕ no answer \(Format.age(now.since(since)))", ink(.bad, .bold))]))
         case .refused: items.append((1, [Span("✕ login refused", ink(.bad, .bold))]))
         case .connected where cluster.file != nil: break
         case .connected:
@@ -181,7 +181,7 @@ extension Model {
         if let replay {
             canvas.fill(rect)
             // A message has the whole row for its seconds.
-            let isSaying = console.toast.map { now - $0.at < $0.milliseconds } ?? false
+            let isSaying = console.toast.map { now.since($0.at).milliseconds < $0.milliseconds } ?? false
             drawReplay(&canvas, rect, replay, isBrief: isSaying)
             x = isSaying ? rect.column + 12 : replayBar(rect).endColumn + 20
         } else if let narration {
@@ -207,9 +207,9 @@ extension Model {
 
     /// The last message, or the request whose answer is awaited.
     var news: (text: String, slot: Slot, keys: [String])? {
-        if let toast = console.toast, now - toast.at < toast.milliseconds { return (toast.text, toast.slot, toast.keys) }
+        if let toast = console.toast, now.since(toast.at).milliseconds < toast.milliseconds { return (toast.text, toast.slot, toast.keys) }
         // A request without an answer is more important than one that has only begun.
-        guard let pending = console.pending.last(where: \.isUnanswered) ?? console.pending.last, now - pending.since >= 150 else { return nil }
+        guard let pending = console.pending.last(where: \.isUnanswered) ?? console.pending.last, now.since(pending.since) >= .milliseconds(150) else { return nil }
         let (text, slot) = pending.text(at: now)
         return (text, slot, [])
     }

@@ -89,7 +89,7 @@ extension Model {
     mutating func move(to time: Moment) {
         // The recording has the clock.
         if replay != nil { return }
-        if now - time > 2_000 {
+        if now.since(time) > .seconds(2) {
             KeysScreen.act(in: &self) { $0.clockWasSet(to: time) }
             if let toast = console.toast, time < toast.at { console.toast?.at = time }
             world.now = time
@@ -105,7 +105,7 @@ extension Model {
     mutating func advance() {
         advanceRates()
         for screen in Screens.all where screen.id == console.screen || screen.runsUnseen { screen.advance(in: &self) }
-        if let toast = console.toast, now - toast.at >= toast.milliseconds { console.toast = nil }
+        if let toast = console.toast, now.since(toast.at).milliseconds >= toast.milliseconds { console.toast = nil }
         if let form = overlay as? Form, form.isOver(at: now) { overlay = nil }
     }
 

@@ -30,8 +30,8 @@ extension Model {
         case .present: if world.hasPresent { ask(.leavePast) } else if let replay { show(replay.end) }
         case .previousElection:
             // The one that has just begun on the screen does not count.
-            if let mark = marks.last(where: { here - $0 > 500 }) { show(mark: mark) }
-        case .nextElection: if let mark = marks.first(where: { $0.advanced(byMilliseconds: -Model.leadMilliseconds) > here }) { show(mark: mark) }
+            if let mark = marks.last(where: { here.since($0) > .milliseconds(500) }) { show(mark: mark) }
+        case .nextElection: if let mark = marks.first(where: { $0.earlier(by: Model.leadTime) > here }) { show(mark: mark) }
         default: if let replay { move(verb, in: replay, from: here) }
         }
     }
@@ -42,10 +42,10 @@ extension Model {
             // At its end it begins again.
             if !replay.isPlaying, here >= replay.end { show(replay.start) }
             ask(.replay(replay.isPlaying ? .pause : .play))
-        case .back: show(here.advanced(byMilliseconds: -5_000))
-        case .forward: show(here.advanced(byMilliseconds: 5_000))
-        case .backMinute: show(here.advanced(byMilliseconds: -60_000))
-        case .forwardMinute: show(here.advanced(byMilliseconds: 60_000))
+        case .back: show(here.earlier(by: .seconds(5)))
+        case .forward: show(here.later(by: .seconds(5)))
+        case .backMinute: show(here.earlier(by: .minutes(1)))
+        case .forwardMinute: show(here.later(by: .minutes(1)))
         case .previousEvent, .nextEvent: ask(.replay(.step(isForward: verb == .nextEvent)))
         case .slower: if let speed = Model.speeds.last(where: { $0 < replay.speed }) { ask(.replay(.speed(speed))) }
         case .faster: if let speed = Model.speeds.first(where: { $0 > replay.speed }) { ask(.replay(.speed(speed))) }
@@ -90,20 +90,21 @@ extension Model {
 
     /// The recording as a line: how far it is, and its elections.
     func drawReplay(_ canvas: inout Canvas, _ rect: Rect, _ replay: ReplayState, isBrief: Bool) {
-        let length = max(1, replay.end - replay.start)
+        let length = max(1, replay.end.since(replay.start).milliseconds)
         let bar = replayBar(rect)
         // The header has the time of day.
-        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZone).dropFirst(5)) : Format.minutes(now - replay.start)
+        let isLong = recorded?.folder != nil, position = isLong ? String(Format.day(now, zone: timeZone).dropFirst(5)) : Format.minutes(now.since(replay.start).milliseconds)
         canvas.spans([Span(replay.isPlaying ? "▶ " : "‖ ", replay.isPlaying ? .ok : .warn, .bold), Span(position, .text)], rect.column + Rect.marginColumns, rect.row)
         guard !isBrief else { return }
         canvas.columnButtons(bar) { column in
             let offset = length * Int64(column - bar.column) / Int64(max(1, bar.columns - 1))
-            return .choice { [start = replay.start] in $0.ask(.replay(.seek(start.advanced(byMilliseconds: offset)))) }
+            return .choice { [start = replay.start] in $0.ask(.replay(.seek(start.later(by: .milliseconds(offset))))) }
         }
-        let place = Int(min(length, max(0, now - replay.start)) * Int64(bar.columns - 1) / length)
+        let place = Int(min(length, max(0, now.since(replay.start).milliseconds)) * Int64(bar.columns - 1) / length)
         for column in 0..<bar.columns { canvas.glyph(column <= place ? "━" : "─", bar.column + column, bar.row, .ink(column <= place ? .accent : .faint)) }
         for mark in marks {
-            let column = Int(min(length, max(0, mark - replay.start)) * Int64(bar.columns - 1) / length)
+            let column = Int(
+                min(length, max(0, mark.since(replay.start).milliseconds)) * Int64(bar.columns - 1) / length)
             canvas.glyph(isLong ? "!" : "♛", bar.column + column, bar.row, .ink(isLong ? .warn : column <= place ? .leader : .dim))
         }
         canvas.glyph("●", bar.column + place, bar.row, .ink(.accent, .bold))

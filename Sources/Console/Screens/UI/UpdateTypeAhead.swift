@@ -8,7 +8,7 @@ extension Model {
     /// The largest paste.
     private static let typeAheadLimitBytes = 2 << 20
     /// Nobody reacts to a screen faster. Input before such a quick answer was typed for the screen that follows it.
-    private static let reactionMilliseconds: Int64 = 250
+    private static let reactionTime: TimeSpan = .milliseconds(250)
 
     private var keyboard: KeyboardUse {
         overlay.map { $0.isWaiting ? .waiting : .text } ?? shownScreen.keyboard(in: self)
@@ -16,7 +16,7 @@ extension Model {
 
     mutating func take(_ input: TypeAhead.Input) {
         let previous = exchange(&console.lastInputAt, with: world.now)
-        deliver(input, isInBurst: now - previous < Self.reactionMilliseconds)
+        deliver(input, isInBurst: now.since(previous) < Self.reactionTime)
     }
 
     private mutating func deliver(_ input: TypeAhead.Input, isInBurst: Bool = false) {
@@ -86,7 +86,7 @@ extension Model {
         case .answer(let since):
             guard keyboard != .waiting else { return }
             let isExpected = keyboard == .commands && refusal == nil && !opensExternalEditor
-            guard isExpected, now - since <= Self.reactionMilliseconds else {
+            guard isExpected, now.since(since) <= Self.reactionTime else {
                 console.toast?.text += " · your typing since was dropped"
                 return waitForPause(after: console.lastInputAt)
             }
@@ -160,7 +160,7 @@ extension Model {
     }
 
     private mutating func waitForPause(after input: Moment) {
-        let end = input.advanced(byMilliseconds: TypeAhead.pauseMilliseconds)
+        let end = input.later(by: .milliseconds(TypeAhead.pauseMilliseconds))
         console.typeAhead = end > now ? TypeAhead(.pause(until: end)) : nil
     }
 

@@ -18,7 +18,7 @@ package final class FlightRecorder {
         let thinner: Mutex<RecordingThinner>
         init(_ cluster: ClusterState, after earlier: RecordingFolder, sources: [String]) {
             let end = earlier.end
-            let lastLines = end.map { earlier.events(during: $0.advanced(byMilliseconds: -10_000)...$0) } ?? []
+            let lastLines = end.map { earlier.events(during: $0.earlier(by: .seconds(10))...$0) } ?? []
             var thinner = RecordingThinner(cluster, at: Clock.now(), after: end, sources: sources)
             for line in lastLines {
                 if case .cluster(let state) = line.event { thinner.facts.remember(state, at: line.at) }

@@ -68,7 +68,7 @@ struct LedgerDifference {
         counts = counts.filter { known.contains($0.key) }
         holders = holders.filter { known.contains($0.key) }
         loads = loads.heaviest(Self.rowLimit)
-        if !holders.isEmpty, holdersAt.map({ now - $0 >= 60_000 }) ?? true {
+        if !holders.isEmpty, holdersAt.map({ now.since($0) >= .minutes(1) }) ?? true {
             holdersAt = now
             loads += Array(holders.values).heaviest(Self.rowLimit / 2)
         }

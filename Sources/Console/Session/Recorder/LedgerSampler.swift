@@ -33,7 +33,7 @@ struct LedgerSampler: Sendable {
                 } catch {
                     if error == .noLedger || error == .refused { wait = Self.retryMilliseconds }
                 }
-                due[member] = Clock.now().advanced(byMilliseconds: wait - 500)
+                due[member] = Clock.now().later(by: .milliseconds(wait - 500))
             }
             await Beat.wait(periodMilliseconds: 1_000)
         }

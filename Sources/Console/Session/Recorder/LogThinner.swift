@@ -9,8 +9,8 @@ struct Allowance {
     var wholeAt = Moment(milliseconds: 0)
 
     mutating func take(at now: Moment) -> Bool {
-        guard wholeAt - now < burst * intervalMilliseconds else { return false }
-        wholeAt = max(wholeAt, now).advanced(byMilliseconds: intervalMilliseconds)
+        guard wholeAt.since(now).milliseconds < burst * intervalMilliseconds else { return false }
+        wholeAt = max(wholeAt, now).later(by: .milliseconds(intervalMilliseconds))
         return true
     }
 }

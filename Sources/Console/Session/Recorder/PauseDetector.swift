@@ -32,11 +32,11 @@ final class PauseDetector: Sendable {
     func lostMilliseconds(at now: Moment) -> Int64 {
         let (before, lost) = state.withLock { state in
             let before = exchange(&state.lastSeen, with: now)
-            let late = now - before - Self.periodMilliseconds
+            let late = now.since(before).milliseconds - Self.periodMilliseconds
             if late > Self.toleranceMilliseconds { state.lostMilliseconds += late }
             return (before, state.lostMilliseconds)
         }
-        if now - before >= 2 * Self.periodMilliseconds { post(RecorderGap(.paused, from: before, until: now)) }
+        if now.since(before).milliseconds >= 2 * Self.periodMilliseconds { post(RecorderGap(.paused, from: before, until: now)) }
         return lost
     }
 }

@@ -109,8 +109,8 @@ struct ReadCheck: Sendable {
             _ = try? await pages.page(at: endpoint, path: Self.echoPath) {
                 connection.moment.withLock { $0 = Clock.now() }
             }
-            let connected = connection.moment.withLock { $0 }.map { $0 - watch.start }
-            if connected ?? Clock.now() - watch.start >= Echo.lossMilliseconds { isReached = false }
+            let connected = connection.moment.withLock { $0 }.map { $0.since(watch.start).milliseconds }
+            if connected ?? Clock.now().since(watch.start).milliseconds >= Echo.lossMilliseconds { isReached = false }
             if let took = watch.milliseconds {
                 let isLate = took - (connected ?? 0) >= TimedRead.limitMilliseconds - TimedRead.slowMilliseconds
                 let outcome: Echo.Outcome = connected == nil ? .unconnected : isLate ? .unanswered : .answered
@@ -144,7 +144,7 @@ struct ReadCheck: Sendable {
         /// nil: this process was paused for much of the time, which is not the member's fault.
         var milliseconds: Int64? {
             let now = Clock.now()
-            return 4 * (pauses.lostMilliseconds(at: now) - lostBefore) <= now - start ? now - start : nil
+            return 4 * (pauses.lostMilliseconds(at: now) - lostBefore) <= now.since(start).milliseconds ? now.since(start).milliseconds : nil
         }
     }
 }

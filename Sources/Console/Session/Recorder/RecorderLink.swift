@@ -44,7 +44,7 @@ final class RecorderLink: Sendable {
     /// Reading the newest file again takes a tenth of a second.
     private static let period = Duration.seconds(60)
     /// The graphs of latencies go back an hour, all others ten minutes.
-    private static let latencyMilliseconds: Int64 = 3_600_000
+    private static let latencyWindow: TimeSpan = .minutes(60)
     private static let stateMilliseconds: Int64 = 600_000
 
     private let mailbox: Mailbox
@@ -77,11 +77,11 @@ final class RecorderLink: Sendable {
     }
 
     private func fillGraphs(from folder: RecordingFolder, until end: Moment) {
-        let span = end.advanced(byMilliseconds: -RecorderLink.latencyMilliseconds)...end
+        let span = end.earlier(by: RecorderLink.latencyWindow)...end
         let events = folder.events(during: span).filter { recorded in
             switch recorded.event {
             case .metrics, .samples, .events: span.contains(recorded.at)
-            case .cluster, .raft: (0..<RecorderLink.stateMilliseconds).contains(end - recorded.at)
+            case .cluster, .raft: (0..<RecorderLink.stateMilliseconds).contains(end.since(recorded.at).milliseconds)
             default: false
             }
         }

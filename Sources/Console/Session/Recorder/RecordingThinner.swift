@@ -35,7 +35,7 @@ struct RecordingThinner {
         self.cluster = cluster
         self.start = start
         measuredAt = start
-        let firstNew = min(start, lastEnd?.advanced(byMilliseconds: 1) ?? start)
+        let firstNew = min(start, lastEnd?.later(by: .milliseconds(1)) ?? start)
         logs = LogThinner(from: firstNew)
         facts = FactWatch(from: firstNew, logs: sources)
         if let lastEnd, lastEnd < start { measurements.gaps = [RecorderGap(.notRunning, from: lastEnd, until: start)] }
@@ -95,7 +95,7 @@ struct RecordingThinner {
     /// - Parameter isLast: the recorder ends, so nothing may wait for its period.
     mutating func take(at now: Moment, isLast: Bool = false) -> [RecordedEvent] {
         func isDue(after last: Moment?) -> Bool {
-            isLast || last.map { !(0..<RecordingThinner.periodMilliseconds).contains(now - $0) } ?? true
+            isLast || last.map { !(0..<RecordingThinner.periodMilliseconds).contains(now.since($0).milliseconds) } ?? true
         }
         let earlier = exchange(&waiting, with: [])
         if let from = overflowedAt.take() {

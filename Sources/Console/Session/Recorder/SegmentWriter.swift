@@ -17,7 +17,7 @@ package struct RecordingLimits: Sendable {
 /// The newest file is plain text to which lines are appended, so a crash loses one line at most. A finished file is compressed under another name, synced and
 /// renamed before the plain one is removed. While the disk is full, lines wait in memory, and nothing is deleted for them: another program may be filling it.
 final class SegmentWriter {
-    private static let segmentMilliseconds: Int64 = 15 * 60_000
+    private static let segmentLength: TimeSpan = .minutes(15)
     /// A longer time without a line means that this process was paused. A file does not span such a time.
     private static let pauseMilliseconds: Int64 = 15_000
     /// About two hours.
@@ -56,8 +56,10 @@ final class SegmentWriter {
 
     /// Whether lines of this time need `begin` first.
     func needsSegment(at now: Moment) -> Bool {
-        guard let segment, waiting.count < SegmentWriter.waitingLimitBytes, (-2_000...SegmentWriter.pauseMilliseconds).contains(now - lastLine) else { return true }
-        return waiting.isEmpty && (now - segment.start >= SegmentWriter.segmentMilliseconds || writtenBytes >= segmentLimitBytes)
+        guard let segment, waiting.count < SegmentWriter.waitingLimitBytes, (-2_000...SegmentWriter.pauseMilliseconds).contains(now.since(lastLine).milliseconds) else {
+            return true
+        }
+        return waiting.isEmpty && (now.since(segment.start) >= SegmentWriter.segmentLength || writtenBytes >= segmentLimitBytes)
     }
 
     /// Finishes the file before, and drops the lines that could not be written to it.
@@ -129,7 +131,7 @@ final class SegmentWriter {
         // The age counts from the newest file, so that a recorder that starts after a long pause keeps the time before it.
         let newest = min(now, segments.last?.start ?? now)
         for (segment, size) in zip(segments, sizes) {
-            guard total > limits.bytes || newest - segment.start > limits.milliseconds else { return }
+            guard total > limits.bytes || newest.since(segment.start).milliseconds > limits.milliseconds else { return }
             if unlink(segment.path) == 0 { total -= size }
         }
     }

@@ -12,7 +12,7 @@ enum FindingBudget {
         summary: (File, _ isKept: Bool) -> RecordingSummary?
     ) -> [RecordingSummary] {
         guard let centre = moment ?? files.last.map(start) else { return [] }
-        let distances = files.map { abs(start($0) - centre) }
+        let distances = files.map { start($0).since(centre).magnitude.milliseconds }
         var summaries = [RecordingSummary?](repeating: nil, count: files.count)
         var stripped: [Int] = []
         var used = 0
@@ -29,7 +29,7 @@ enum FindingBudget {
                 let until = side.max().flatMap({ summaries[$0]?.end })
             else { continue }
             let text =
-                "the incidents of the next \(Format.span(milliseconds: until - from)) are left out: the recording has "
+                "the incidents of the next \(Format.span(until.since(from))) are left out: the recording has "
                 + "more than \(Format.count(limit)) findings. --at with such a time reads them"
             summaries[first]?.findings = [Finding(.omission, nil, from: from, until: until, text)]
         }

@@ -20,7 +20,7 @@ package final class RecordingFolder: Sendable {
         init?(name: String, in folder: String) {
             let numbers = name.prefix(23).split { !$0.isASCII || !$0.isNumber }.compactMap { Int64($0) }
             guard numbers.count == 7, numbers.allSatisfy({ $0 < 10_000 }), let day = Moment(year: numbers[0], month: numbers[1], day: numbers[2]) else { return nil }
-            self.init(start: day.advanced(byMilliseconds: ((numbers[3] * 60 + numbers[4]) * 60 + numbers[5]) * 1_000 + numbers[6]), in: folder)
+            self.init(start: day.later(by: .milliseconds(((numbers[3] * 60 + numbers[4]) * 60 + numbers[5]) * 1_000 + numbers[6])), in: folder)
             guard [path, path + ".gz"].contains(folder + "/" + name) else { return nil }
             path = folder + "/" + name
         }

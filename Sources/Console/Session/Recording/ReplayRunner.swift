@@ -83,7 +83,7 @@ package final class ReplayRunner: CommandRunner {
     private static func position(_ state: State) -> Moment {
         guard state.isPlaying else { return state.base }
         let passed = Double(Clock.monotonicNanoseconds() - state.wall) / 1_000_000 * state.speed
-        let moment = state.base.advanced(byMilliseconds: Int64(passed))
+        let moment = state.base.later(by: .milliseconds(Int64(passed)))
         let end = min(state.end, state.window?.upperBound ?? state.base)
         return min(moment, max(end, state.base))
     }
@@ -275,17 +275,17 @@ package final class ReplayRunner: CommandRunner {
     }
 
     /// The graphs go back this far.
-    private static let leadMilliseconds: Int64 = 3_600_000
+    private static let leadTime: TimeSpan = .minutes(60)
 
     /// Replaces the window if a jump has left it, or if the replay has reached its end.
     private func moveWindow(in folder: RecordingFolder) {
         let wanted = state.withLock { state -> (moment: Moment, isJump: Bool)? in
             if let target = state.target { return (target, true) }
             guard state.isPlaying, let last = state.window?.upperBound, last < state.end, ReplayRunner.position(state) >= last else { return nil }
-            return (last.advanced(byMilliseconds: 1), false)
+            return (last.later(by: .milliseconds(1)), false)
         }
         guard let (moment, isJump) = wanted else { return }
-        let all = folder.segments(), needed = folder.segments(during: moment.advanced(byMilliseconds: -ReplayRunner.leadMilliseconds)...max(moment, all.first?.start ?? moment))
+        let all = folder.segments(), needed = folder.segments(during: moment.earlier(by: ReplayRunner.leadTime)...max(moment, all.first?.start ?? moment))
         let contents = needed.compactMap(folder.content), end = folder.end, next = all.first { $0.start > needed.last?.start ?? moment }?.start
         var events = contents.flatMap(\.events)
         // Files overlap after the recorder's clock was set back.
@@ -297,7 +297,7 @@ package final class ReplayRunner: CommandRunner {
             let here = ReplayRunner.position(state)
             state.start = all.first?.start ?? state.start
             state.end = max(end ?? state.end, state.start)
-            let shown = moment.clamped(to: state.start...state.end), last = next?.advanced(byMilliseconds: -1) ?? state.end
+            let shown = moment.clamped(to: state.start...state.end), last = next?.earlier(by: .milliseconds(1)) ?? state.end
             state.window = min(shown, needed.last?.start ?? shown)...max(shown, last)
             if let first = contents.first { state.header = first.header } else { state.header.start = shown }
             (state.events, state.loadedLines) = (events, -1)

@@ -42,7 +42,7 @@ final class SessionRecorder: Sendable {
     static let sizeLimitBytes = 1_000_000_000
     private static let flushMilliseconds = 250
     /// The interval for writing a cluster state in which only figures have changed.
-    private static let figuresMilliseconds: Int64 = 1_000
+    private static let figuresInterval: TimeSpan = .seconds(1)
 
     private let state = Mutex(State())
     private let queue = DispatchQueue(label: "recorder")
@@ -65,7 +65,7 @@ final class SessionRecorder: Sendable {
             switch event {
             case .cluster(let cluster):
                 state.cluster = cluster
-                if let last = state.writtenCluster, now - last.at < SessionRecorder.figuresMilliseconds, SessionRecorder.differsInFiguresOnly(cluster, last.state) { kept = nil }
+                if let last = state.writtenCluster, now.since(last.at) < SessionRecorder.figuresInterval, SessionRecorder.differsInFiguresOnly(cluster, last.state) { kept = nil }
                 if kept != nil { state.writtenCluster = (cluster, now) }
             case .faults(let faults): state.faults = faults
             case .faultSupport(let support): state.faultSupport = support

@@ -17,9 +17,9 @@ package final class SimulationRecording {
     package static let longest = TimeSpan.seconds(600)
     /// Midnight in UTC, so that the clock on the screen counts simulated time.
     private static let origin = Moment(milliseconds: 1_700_006_400_000)
-    private static let figuresMilliseconds: Int64 = 250
+    private static let figuresInterval: TimeSpan = .milliseconds(250)
     /// A search records this much after the moment that it has found.
-    private static let aftermathMilliseconds: Int64 = 3_000
+    private static let aftermath: TimeSpan = .seconds(3)
 
     package private(set) var result: RunResult?
     /// The time of the wanted moment. nil: the run does not have it.
@@ -47,7 +47,7 @@ package final class SimulationRecording {
         result = Simulation.observe(seed: seed, profile: profile, simulated: span, events: limit ?? .max) { [unowned self] time, event in
             take(event, microseconds: Self.origin.milliseconds * 1_000 + time / 1_000)
         } isDone: { [unowned self] in
-            found.map { now - $0 > Self.aftermathMilliseconds } ?? false
+            found.map { now.since($0) > Self.aftermath } ?? false
         }
     }
 
@@ -61,7 +61,7 @@ package final class SimulationRecording {
     }
 
     /// The time of a moment since the start of the run.
-    package static func milliseconds(until moment: Moment) -> Int64 { moment - origin }
+    package static func milliseconds(until moment: Moment) -> Int64 { moment.since(origin).milliseconds }
 
     // MARK: For lessons
 
@@ -118,7 +118,7 @@ package final class SimulationRecording {
             let id = replica.id
             let notes = effects.notes.compactMap { if case .raft(let note) = $0 { note } else { nil } }
             isNews = !notes.isEmpty
-            guard isNews || now - (sampledAt[id] ?? Self.origin) >= Self.figuresMilliseconds else { return }
+            guard isNews || now.since(sampledAt[id] ?? Self.origin) >= Self.figuresInterval else { return }
             let status = replica.status()
             apply(.revision(status.revision))
             report(MemberObservation(ObserverMessage.response(member: id, notes: notes, status: status, at: time, wallMicroseconds: microseconds)))
@@ -133,7 +133,7 @@ package final class SimulationRecording {
                 ]))
         }
         if let fresh = knowledge?.takeEvents(), !fresh.isEmpty { add(.events(fresh)) }
-        guard let state = knowledge?.cluster, isNews || now - stateAt >= Self.figuresMilliseconds else { return }
+        guard let state = knowledge?.cluster, isNews || now.since(stateAt) >= Self.figuresInterval else { return }
         stateAt = now
         add(.cluster(state))
     }

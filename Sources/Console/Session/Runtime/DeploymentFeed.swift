@@ -46,7 +46,7 @@ struct DeploymentFeed: Sendable {
         guard let bytes = Descriptor.read(file, limit: limitBytes), var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: Data(bytes)) else { return nil }
         // The process was killed and could not write its end.
         if progress.state == .running, kill(progress.process, 0) != 0, errno == ESRCH { progress.state = .interrupted }
-        let age = now - progress.changedAt
+        let age = now.since(progress.changedAt).milliseconds
         switch progress.state {
         case .running: return progress
         case .finished: return age < finishedMilliseconds ? progress : nil

@@ -312,7 +312,7 @@ final class Workload: Sendable {
         // Cancelled by the end of the console, not by the cluster.
         if Task.isCancelled { return }
         let microseconds = max(1, Clock.microseconds(since: since))
-        let began = Clock.now().advanced(byMilliseconds: -Int64(microseconds / 1_000))
+        let began = Clock.now().earlier(by: .milliseconds(Int64(microseconds / 1_000)))
         let number = key(turn.key)
         state.withLock { state in
             if failure != nil || microseconds > Workload.slowMicroseconds,

@@ -129,7 +129,7 @@ final class LastingWatch: SessionPart {
             state.stream = nil
             state.interruptedAt = state.interruptedAt ?? now
         }
-        report(.stopped(reason: reason, isRefusal: isRefusal, nextTry: now.advanced(byMilliseconds: wait)))
+        report(.stopped(reason: reason, isRefusal: isRefusal, nextTry: now.later(by: .milliseconds(wait))))
         await context.retries.sleep(milliseconds: wait)
     }
 
@@ -234,7 +234,9 @@ final class LastingWatch: SessionPart {
                 }
                 if isDoubtful { return }
             }
-            report(.resumed(after: last, member: member, milliseconds: max(0, Clock.now() - interruption)))
+            report(
+                .resumed(
+                    after: last, member: member, milliseconds: max(0, Clock.now().since(interruption).milliseconds)))
             state.withLock { state in
                 state.interruptedAt = nil
                 state.doubts = 0
@@ -315,7 +317,8 @@ final class LastingWatch: SessionPart {
             }
             // Its member was in doubt, so further silence is checked too.
             state.isAnswering = true
-            return .resumed(after: state.next - 1, member: member, milliseconds: max(0, Clock.now() - since))
+            return .resumed(
+                after: state.next - 1, member: member, milliseconds: max(0, Clock.now().since(since).milliseconds))
         }
         if let resumed { report(resumed) }
     }

@@ -67,7 +67,7 @@ final class WatchPump: SessionPart {
             guard !events.isEmpty else { return }
             for index in events.indices {
                 guard let wait = lag.wait(of: events[index].revision) else { continue }
-                events[index].writtenBy = events[index].at.advanced(byMilliseconds: -Int64(wait / .milliseconds(1)))
+                events[index].writtenBy = events[index].at.earlier(by: .milliseconds(Int64(wait / .milliseconds(1))))
             }
             batcher.add(events, weightBytes: events.reduce(0) { $0 + $1.weightBytes })
             await mailbox.room()

@@ -16,7 +16,7 @@ package enum BackupMetrics {
         func seconds(_ moment: Moment) -> Double { Double(moment.milliseconds) / 1_000 }
         let last = [state.full?.at, state.changes?.at].compactMap(\.self).max()
         add("last_success_timestamp_seconds", .gauge, "Up to when the cluster is backed up.", last.map(seconds))
-        add("age_seconds", .gauge, "How long ago that was.", last.map { Double(max(0, now - $0)) / 1_000 })
+        add("age_seconds", .gauge, "How long ago that was.", last.map { Double(max(0, now.since($0).milliseconds)) / 1_000 })
         add(
             "revision", .gauge, "Up to which revision the cluster is backed up.",
             [state.full?.revision, state.changes?.revision].compactMap(\.self).max().map { Double($0.rawValue) })

@@ -108,7 +108,7 @@ enum TimeStamp {
         func number(_ range: Range<Int>) -> Int64 { digits[range].reduce(0) { $0 * 10 + $1 } }
         let (hour, minute, second) = (number(8..<10), number(10..<12), number(12..<14))
         guard let day = Moment(year: number(0..<4), month: number(4..<6), day: number(6..<8)), hour < 24, minute < 60, second < 60 else { return nil }
-        return day.advanced(byMilliseconds: (hour * 3_600 + minute * 60 + second) * 1_000)
+        return day.later(by: .milliseconds((hour * 3_600 + minute * 60 + second) * 1_000))
     }
 
     static func number(_ text: some StringProtocol, radix: Int) -> UInt64? { text.utf8.count == 16 ? UInt64(text, radix: radix) : nil }

@@ -39,9 +39,9 @@ struct BackupSchedule: Sendable {
     /// - Parameter accounts: the cluster's latest report of them.
     func due(at now: Moment, accounts: AccountsVersion? = nil) -> Work? {
         if let pause, now < pause.until { return nil }
-        guard let lastFull, now - lastFull < fullEveryMilliseconds else { return .full }
+        guard let lastFull, now.since(lastFull).milliseconds < fullEveryMilliseconds else { return .full }
         if let accounts, accounts > savedAccounts ?? .unknown, now >= restUntil { return .fullForAccounts }
-        guard let proveEveryMilliseconds, now - lastProof >= proveEveryMilliseconds else { return nil }
+        guard let proveEveryMilliseconds, now.since(lastProof).milliseconds >= proveEveryMilliseconds else { return nil }
         return .proveDeltas
     }
 
@@ -58,15 +58,15 @@ struct BackupSchedule: Sendable {
     /// - Parameter began: the start of the full backup that has these accounts.
     mutating func saved(_ accounts: AccountsVersion?, by task: Work, began: Moment, at now: Moment) {
         savedAccounts = accounts
-        let rest: Int64 = task == .fullForAccounts ? 9 * (now - began) : 0
+        let rest: Int64 = task == .fullForAccounts ? 9 * now.since(began).milliseconds : 0
         // Names have whole seconds, and two backups of one revision must not get the same name.
-        restUntil = now.advanced(byMilliseconds: max(1_001, rest))
+        restUntil = now.later(by: .milliseconds(max(1_001, rest)))
     }
 
     /// Tried again after five seconds at first, ten minutes at most.
     mutating func failed(at now: Moment) -> Int64 {
         let milliseconds = min(600_000, max(5_000, (pause?.milliseconds ?? 0) * 2))
-        pause = (now.advanced(byMilliseconds: milliseconds), milliseconds)
+        pause = (now.later(by: .milliseconds(milliseconds)), milliseconds)
         return milliseconds
     }
 }

@@ -127,7 +127,7 @@ package final class BackupService: Sendable {
         let begin = start!, now = Clock.now()
         if begin.full != nil {
             log.info(
-                "goes on behind revision \(begin.next - 1) of \(Format.age(milliseconds: now - begin.quietAt)) ago: what happened since is fetched from the history of the cluster")
+                "goes on behind revision \(begin.next - 1) of \(Format.age(now.since(begin.quietAt))) ago: what happened since is fetched from the history of the cluster")
         } else {
             log.info("begins with a full backup, timeline \(begin.timeline)")
         }
@@ -171,7 +171,7 @@ package final class BackupService: Sendable {
         return BackupSchedule(
             fullEveryMilliseconds: options.fullEveryMilliseconds,
             proveEveryMilliseconds: options.proveEveryMilliseconds, lastFull: regular, savedAccounts: accounts,
-            now: max(now, start.full?.at.advanced(byMilliseconds: 1) ?? now))
+            now: max(now, start.full?.at.later(by: .milliseconds(1)) ?? now))
     }
 
     /// Nothing that was heard is lost even without this: the next run fetches it again.

@@ -78,7 +78,7 @@ package struct Catalogue: Sendable {
         /// How far the deltas go.
         package var reach: Int64
         /// A later full backup has the same revision: until then nothing else happened.
-        package var quietUntil: Moment? { laterFull?.at.advanced(byMilliseconds: -1_000) }
+        package var quietUntil: Moment? { laterFull?.at.earlier(by: .seconds(1)) }
         /// That backup. Its name has its time rounded up.
         var laterFull: BackupName?
         /// A delta that belongs to the point, but does not follow `reach`.
@@ -176,7 +176,7 @@ extension Catalogue.Line {
             }
             let (deltas, reach) = chain(after: full.revision)
             // The first one that is sure to end later is the last that is needed. Names are rounded up to a second.
-            let count = deltas.firstIndex { $0.at - moment >= 1_000 }.map { $0 + 1 } ?? deltas.count
+            let count = deltas.firstIndex { $0.at.since(moment) >= .seconds(1) }.map { $0 + 1 } ?? deltas.count
             var plan = Catalogue.Plan(full: full, deltas: Array(deltas[..<count]), point: point, reach: reach)
             plan.laterFull = fulls.last { $0.revision == reach }
             plan.stranded = self.deltas.first { $0.through > reach && $0.at <= moment }

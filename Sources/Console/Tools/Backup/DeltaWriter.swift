@@ -44,7 +44,7 @@ actor DeltaWriter {
             while !Task.isCancelled {
                 do {
                     try await flush()
-                    if let since = failingSince { log.info("the target takes changes again after \(Format.age(milliseconds: Clock.now() - since)); all that waited is there") }
+                    if let since = failingSince { log.info("the target takes changes again after \(Format.age(Clock.now().since(since))); all that waited is there") }
                     failingSince = nil
                     patience.reset()
                     board.succeeded("changes")

@@ -16,7 +16,7 @@ final class Follower: Sendable {
     private static let waitingBytes = 64 << 20
     /// How exact the times of revisions are, at the least.
     private static let askMilliseconds: Int64 = 2_000
-    private static let silenceMilliseconds: Int64 = 10_000
+    private static let silenceLimit: TimeSpan = .seconds(10)
     /// Between two requests for the accounts under load. Each is an entry in the cluster's log. If the whole cluster is
     /// lost, so are the changes since the last one.
     private static let accountsPause: ClosedRange<Duration> = .milliseconds(250)...(.seconds(2))
@@ -285,7 +285,7 @@ final class Follower: Sendable {
         let isNews = state.withLock { state in
             var silence = state.silence ?? Silence(since: now, reason: reason)
             silence.reason = reason
-            let isNews = !silence.isTold && now - silence.since >= Follower.silenceMilliseconds
+            let isNews = !silence.isTold && now.since(silence.since) >= Follower.silenceLimit
             if isNews { silence.isTold = true }
             state.silence = silence
             return isNews

@@ -65,7 +65,7 @@ package struct Retention: Hashable, Sendable {
         }
         if let milliseconds {
             // The last one before the span is the base for its beginning.
-            first = min(first, all.lastIndex { now - $0.at >= milliseconds } ?? 0)
+            first = min(first, all.lastIndex { now.since($0.at).milliseconds >= milliseconds } ?? 0)
         }
         // Where none is known to be proven nothing goes: the oldest may be the only good one.
         guard let index = all.lastIndex(where: proven.contains) else { return [] }

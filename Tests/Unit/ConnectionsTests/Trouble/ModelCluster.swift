@@ -12,7 +12,7 @@ struct ModelCluster {
 
     var trouble: TroubleCase { didSet { update() } }
     /// The first inspection comes when the faults have been in effect for a while.
-    var now = ModelCluster.start.advanced(byMilliseconds: 11_000) { didSet { if now != oldValue { update() } } }
+    var now = ModelCluster.start.later(by: .seconds(11)) { didSet { if now != oldValue { update() } } }
     private(set) var model: TroubleModel
     private var connections = 0
     private var elections: UInt64 = 0
@@ -55,14 +55,15 @@ struct ModelCluster {
     init(_ trouble: TroubleCase) {
         self.trouble = trouble
         isStrict = trouble.seed % 2 == 0
-        model = TroubleModel(trouble: trouble, milliseconds: now - Self.start)
+        model = TroubleModel(trouble: trouble, milliseconds: now.since(Self.start).milliseconds)
     }
 
     private mutating func update() {
-        if let faults = incident?.faults(at: now - Self.start), faults.count != trouble.faults.count {
+        if let faults = incident?.faults(at: now.since(Self.start).milliseconds), faults.count != trouble.faults.count {
             return trouble.faults = faults
         }
-        let old = exchange(&model, with: TroubleModel(trouble: trouble, milliseconds: now - Self.start))
+        let old = exchange(
+            &model, with: TroubleModel(trouble: trouble, milliseconds: now.since(Self.start).milliseconds))
         if let leader = model.leader, leader != old.leader { elections += 1 }
     }
 
@@ -114,7 +115,8 @@ struct ModelCluster {
     private func refusal(by member: Int) -> Refusal? {
         guard trouble.login != "none", !trouble.has("new-cluster", on: member) else { return nil }
         guard hasToken else { return Refusal(.userEmpty) }
-        let lacksLogin = member == trouble.voters - 1 && (0..<loginLagMilliseconds).contains(now - lastLogin)
+        let lacksLogin =
+            member == trouble.voters - 1 && (0..<loginLagMilliseconds).contains(now.since(lastLogin).milliseconds)
         return lacksLogin || rejectsTokens.contains(member) ? Refusal(.invalidAuthToken) : nil
     }
 
@@ -317,8 +319,8 @@ struct ModelCluster {
         let fault = model.expiry(isPeer ? "peer" : "client", of: member)
         func link(_ name: String, isExpired: Bool) -> CertificateDates {
             CertificateDates(
-                subject: name, notBefore: Self.start.advanced(byMilliseconds: -year),
-                notAfter: Self.start.advanced(byMilliseconds: isExpired ? 0 : year))
+                subject: name, notBefore: Self.start.earlier(by: .milliseconds(year)),
+                notAfter: Self.start.later(by: .milliseconds(isExpired ? 0 : year)))
         }
         var found = PortCertificates(chain: [link("m\(member)", isExpired: fault != nil && fault?.link == nil)])
         if trouble.chain { found.chain.append(link("i", isExpired: fault?.link != nil)) }

@@ -42,17 +42,17 @@ final class ObserverBench {
         sent += output.probes
         for probe in output.probes {
             let (response, milliseconds) = cluster.respond(to: probe)
-            let at = cluster.now.advanced(byMilliseconds: milliseconds)
+            let at = cluster.now.later(by: .milliseconds(milliseconds))
             pending.insert((at, probe, response), at: pending.firstIndex { $0.at > at } ?? pending.count)
         }
     }
 
     /// Moves the clock, and then on until the observer is idle or another second has passed.
     func run(seconds: Int64) {
-        let end = cluster.now.advanced(byMilliseconds: seconds * 1_000)
+        let end = cluster.now.later(by: .milliseconds(seconds * 1_000))
         while step(until: end) {}
         cluster.now = end
-        while !observer.isIdle, step(until: end.advanced(byMilliseconds: 1_000)) {}
+        while !observer.isIdle, step(until: end.later(by: .seconds(1))) {}
     }
 
     /// The verdict of a one-time check.

@@ -80,7 +80,7 @@ import Testing
     func aLateCheckReadsTheHistograms(seconds: Int64, expected: ClusterHealth.Status) {
         let bench = ObserverBench(TroubleCase(), .console) { cluster in
             cluster.incident = PeriodicIncident(kind: .diskStall)
-            cluster.now = cluster.now.advanced(byMilliseconds: seconds * 1_000)
+            cluster.now = cluster.now.later(by: .milliseconds(seconds * 1_000))
         }
         bench.run(seconds: 10)
         #expect(bench.health.status == expected)
@@ -106,7 +106,7 @@ import Testing
         for _ in 0..<4 {
             bench.run(seconds: 10)
             bench.send(.refresh)
-            bench.cluster.now = bench.cluster.now.advanced(byMilliseconds: 12_000)
+            bench.cluster.now = bench.cluster.now.later(by: .seconds(12))
         }
         bench.run(seconds: 10)
         #expect(bench.health.sentence == "Healthy.")

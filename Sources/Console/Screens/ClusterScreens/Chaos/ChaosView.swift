@@ -160,7 +160,7 @@ extension ChaosScreen {
         var columns: [Column<ActiveFault>] = [
             Column("#", 3, .right, rank: 0) { .text(String($0.id), .dim) },
             Column("FAULT", min(30, max(16, longest)), rank: 1, isFlexible: true) { .text(faultLine($0.fault), $0.fault.downNode != nil ? .down : .warn) },
-            Column("SINCE", 6, .right, rank: 4) { .text(Format.age(milliseconds: now - $0.since), .dim) },
+            Column("SINCE", 6, .right, rank: 4) { .text(Format.age(now.since($0.since)), .dim) },
             Column("ENDS", 11, rank: 2) { .text(endText($0), $0.ends == nil ? .dim : .text) },
             Column("EFFECT", rect.columns >= 90 ? 22 : 14, rank: 3) { .text(effect(of: $0.fault)) },
         ]
@@ -171,7 +171,7 @@ extension ChaosScreen {
     }
 
     private func endText(_ fault: ActiveFault) -> String {
-        if let ends = fault.ends { return "in \(Format.age(milliseconds: ends - now + 999))" }
+        if let ends = fault.ends { return "in \(Format.age(milliseconds: ends.since(now).milliseconds + 999))" }
         return fault.fault.downNode != nil ? "R restarts" : "when healed"
     }
 

@@ -28,7 +28,7 @@ extension ClusterReader {
         guard let scenario, world.lesson == nil else { return nil }
         let (mark, slot) = Self.mark(of: scenario.state)
         guard scenario.state == .running else {
-            guard let heard = scenarioHeardAt, now - heard < 15_000 else { return nil }
+            guard let heard = scenarioHeardAt, now.since(heard) < .seconds(15) else { return nil }
             return [Span("\(mark) ", slot, .bold), Span(scenario.title, .text), Span(" · ", .faint), Span(Self.endText(of: scenario.state), slot)]
         }
         return [Span("\(mark) \(scenario.step)/\(scenario.steps) ", slot, .bold), Span(scenario.caption, .text)] + (scenario.waitingFor.map { [Span(" · \($0)", .dim)] } ?? [])

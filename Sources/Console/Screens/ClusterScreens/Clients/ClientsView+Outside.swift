@@ -30,7 +30,7 @@ extension ClientsScreen {
     private var slowSection: ClientText.Section {
         let slow = state.slowCallers
         var lines = slow.callers.sorted { $0.count > $1.count }.map { caller in
-            let last = Format.age(milliseconds: now - caller.lastAt)
+            let last = Format.age(now.since(caller.lastAt))
             return
                 "\(ClientText.safe(caller.host))  \(Format.count(caller.count)) × \(ClientText.safe(caller.method)), "
                 + "up to \(Format.span(milliseconds: caller.slowestMilliseconds)), the last \(last) ago"

@@ -104,8 +104,8 @@ extension ClustersScreen {
             column("LEADER", 10, rank: 6, leader), column("QUORUM", 11, rank: 5, quorum), column("DATABASE", 10, .right, rank: 3, database),
             column("VERSION", 8, .right, rank: 9) { ($0.version ?? "—", $0.version == nil ? .faint : .dim) },
             Column("OPENS", 10, rank: 7) { .text($0.mode.written, .dim) },
-            column("SEEN", 6, .right, rank: 8) { replay == nil ? (Format.age(milliseconds: now - $0.at), now - $0.at > 15_000 ? .warn : .dim) : ("—", .faint) },
-            Column("SINCE", 7, .right, rank: 4, of: \.troubleSince) { .text(replay == nil ? Format.age(milliseconds: now - $0) : nil, .dim) },
+            column("SEEN", 6, .right, rank: 8) { replay == nil ? (Format.age(now.since($0.at)), now.since($0.at) > .seconds(15) ? .warn : .dim) : ("—", .faint) },
+            Column("SINCE", 7, .right, rank: 4, of: \.troubleSince) { .text(replay == nil ? Format.age(now.since($0)) : nil, .dim) },
             Column("WORST PROBLEM", 33, rank: 2, isFlexible: true, of: \.health) { .text($0.text) },
         ]
     }
@@ -138,7 +138,7 @@ extension ClustersScreen {
     private func notice(of cluster: NamedCluster) -> Span? {
         if let fault = cluster.fault { return Span("its file cannot be used: \(fault)", .bad) }
         if let silence = cluster.silence {
-            return Span("no answer" + (replay == nil ? " for \(Format.age(milliseconds: now - (cluster.troubleSince ?? silence.since)))" : "") + " · \(silence.reason)", .warn)
+            return Span("no answer" + (replay == nil ? " for \(Format.age(now.since(cluster.troubleSince ?? silence.since)))" : "") + " · \(silence.reason)", .warn)
         }
         if let refusal = cluster.sight?.refusal, cluster.sight?.members == nil { return Span("it answers, and shows its members only after a login · \(refusal)", .warn) }
         return cluster.sight == nil ? Span("asking…", .dim) : nil

@@ -10,7 +10,7 @@ struct IncidentsScreen: Screen {
     let others: ScreenStates
     var console: Console
 
-    private static let refreshMilliseconds: Int64 = 2_000
+    private static let refreshInterval: TimeSpan = .seconds(2)
 
     static let id = ViewID.incidents
     static let panels: [Panel] = [.incidents, .report]
@@ -37,7 +37,7 @@ struct IncidentsScreen: Screen {
 
     var hasTrouble: Bool { replay == nil && hasClusterData && cluster.health(at: now).status != .ok }
 
-    var due: Moment? { state.asked == .now ? state.askedAt?.advanced(byMilliseconds: Self.refreshMilliseconds) : nil }
+    var due: Moment? { state.asked == .now ? state.askedAt?.later(by: Self.refreshInterval) : nil }
 
     /// nil: it has not arrived yet.
     var report: Report? { state.answer.flatMap { $0.topic == state.list.selected ? $0.report : nil } }
@@ -53,7 +53,7 @@ struct IncidentsScreen: Screen {
         state.list.show(rows.map(\.topic))
         if !state.isPlaced, !rows.isEmpty {
             // The incident that is on the screen, or the one before it.
-            let last = rows.first { $0.incident.map { $0.at - now <= 5_000 } ?? false } ?? rows[rows.count - 1]
+            let last = rows.first { $0.incident.map { $0.at.since(now) <= .seconds(5) } ?? false } ?? rows[rows.count - 1]
             state.list.select((hasTrouble ? rows[0] : last).topic)
             state.isPlaced = true
         }

@@ -15,7 +15,7 @@ extension IncidentsScreen {
                 .neutral, "This cluster has no recording.", "No recorder.",
                 next: Sentence.Line(tone: .neutral, texts: advice + ["See quarterdeck record."]))
         }
-        let length = Format.age(milliseconds: recorded.end - recorded.start), age = replay == nil ? now - recorded.end : 0
+        let length = Format.age(recorded.end.since(recorded.start)), age = replay == nil ? now.since(recorded.end).milliseconds : 0
         // The list is read once a minute.
         let stopped = age > 120_000 ? Sentence.Line(tone: .warning, texts: ["The recording ended \(Format.age(milliseconds: age)) ago: its recorder does not run."]) : nil
         let facts = recorded.folder.map { [[Span(Format.fittedTail($0, 50), .dim)]] } ?? []

@@ -16,7 +16,7 @@ extension LogScreen {
     var sentence: Sentence {
         var sentence = clusterSentence
         guard sentence.next == nil, state.lines.count > 0 else { return sentence }
-        let text = state.lastError.map { "Last error \(Format.age(milliseconds: now - $0.at)) ago, \(logName($0.origin)): \(Format.oneLine($0.text))" }
+        let text = state.lastError.map { "Last error \(Format.age(now.since($0.at))) ago, \(logName($0.origin)): \(Format.oneLine($0.text))" }
         sentence.next = Sentence.Line(tone: .neutral, texts: [text ?? "No error in \(Format.plural(Int64(state.lines.count), "line"))."])
         return sentence
     }

@@ -154,7 +154,7 @@ extension MembersScreen {
             var spans: [Span]
             switch step.progress {
             case .open: spans = [Span(isHere ? "▸ " : "· ", isHere ? .accent : .faint), Span(text, isHere ? .text : .dim)]
-            case .running(let since): spans = [Span("▸ ", .accent, .bold), Span(text, .text, .bold), Span("  \(Format.age(milliseconds: now - since))", .dim)]
+            case .running(let since): spans = [Span("▸ ", .accent, .bold), Span(text, .text, .bold), Span("  \(Format.age(now.since(since)))", .dim)]
             case .done(let fact): spans = [Span("✓ ", .ok, .bold), Span(text, .text), Span(fact.map { "  \($0)" } ?? "", .dim)]
             case .failed: spans = [Span("✕ ", .bad, .bold), Span(text, .bad)]
             case .skipped: spans = [Span("– ", .faint), Span("\(text): skipped", .dim)]

@@ -34,7 +34,7 @@ extension MembersScreen {
             ]
         }
         return claims.map { claim in
-            let age = Format.age(milliseconds: max(0, now - claim.at))
+            let age = Format.age(now.since(claim.at))
             let text = (claim.state == .notChecked ? "not checked: " : "") + claim.evidence
             let room = width - Self.titleColumns - age.cellWidth - 2
             let spans = [
@@ -50,7 +50,7 @@ extension Guide {
     /// All claims with their whole evidence, as they were when the page was opened.
     init(claims health: Health) {
         let parts = health.claims.flatMap { claim -> [Part] in
-            let age = Format.age(milliseconds: max(0, health.at - claim.at))
+            let age = Format.age(health.at.since(claim.at))
             return [
                 .heading("\(claim.mark.text)\(claim.kind.title): \(claim.stateText), \(age) ago"),
                 .text(claim.evidence),

@@ -9,7 +9,7 @@ extension MembersScreen {
             switch step.state {
             case .open: lines.append([Span("· ", .faint), Span(step.text, .dim)])
             case .running(let since):
-                lines.append([Span("▸ ", .accent, .bold), Span(step.text, .text, .bold), Span("  \(Format.age(milliseconds: now - since))", .dim)])
+                lines.append([Span("▸ ", .accent, .bold), Span(step.text, .text, .bold), Span("  \(Format.age(now.since(since)))", .dim)])
                 if let cost = step.cost { lines += Format.wrapped(cost, width - 2).map { [Span("  \($0)", .dim)] } }
             case .done(let fact): lines.append([Span("✓ ", .ok, .bold), Span(step.text, .text), Span(fact.map { "  \($0)" } ?? "", .dim)])
             case .failed(let reason):

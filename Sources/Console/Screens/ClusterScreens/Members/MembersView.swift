@@ -202,7 +202,7 @@ extension MembersScreen {
         if let disk = diskText(member) { fact("disk", disk) }
         if let started = member.startedAt {
             let version: String = cluster.programVersion(of: member).map { ", version \($0)" } ?? ""
-            fact("started", "\(Format.age(milliseconds: now - started)) ago\(version)")
+            fact("started", "\(Format.age(now.since(started))) ago\(version)")
         }
         if !isReporting { fact("reports", reports == nil ? nil : "nothing wrong", .dim) }
         addresses()

@@ -61,7 +61,7 @@ package struct Procedure: Hashable, Sendable {
     /// The names of the members at the beginning, since some are removed later.
     private let names: [MemberID: String]
 
-    private static let retryMilliseconds: Int64 = 1_000
+    private static let retryDelay: TimeSpan = .seconds(1)
     private static let retryLimit = 30
 
     init(title: String, _ jobs: [Job], members: [MemberState] = []) {
@@ -115,7 +115,7 @@ package struct Procedure: Hashable, Sendable {
         case .success(let fact): steps[index].progress = .done(fact)
         case .failure(let refused) where refusals < Procedure.retryLimit && refused.passes(steps[index].job):
             steps[index].progress = .open
-            notBefore = now.advanced(byMilliseconds: Procedure.retryMilliseconds)
+            notBefore = now.later(by: Procedure.retryDelay)
             refusals += 1
             holdup = Holdup(reason: refused.reason)
             if state == .stopping { state = .stopped }

@@ -81,6 +81,6 @@ extension OverviewScreen {
         guard let scene = state.scene, !scene.isReplay else { return nil }
         let text = PictureText(scene.picture, [], in: world.elections)
         let isMoving = timeMode == .slow || timeMode == .normal && scene.election.map { text.isNews($0.lostAt) } == true
-        return isMoving ? now.advanced(byMilliseconds: Model.animationMilliseconds) : nil
+        return isMoving ? now.later(by: .milliseconds(Model.animationMilliseconds)) : nil
     }
 }

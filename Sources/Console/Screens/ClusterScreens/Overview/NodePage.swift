@@ -84,10 +84,10 @@ extension Model {
             }
         }
         for fault in faults(on: id).suffix(3) { fact("fault #\(fault.id)", faultLine(fault.fault), .warn) }
-        fact("up for", member.isUp ? member.startedAt.map { Format.age(milliseconds: now - $0) } : nil)
+        fact("up for", member.isUp ? member.startedAt.map { Format.age(now.since($0)) } : nil)
         rows += awayFacts(member)
         if let refusal = member.refusal { rows.append(("no figures", [Span(refusal, .warn)])) }
-        if let sampled = member.sampledAt { rows.append(("figures", [Span("\(Format.age(milliseconds: now - sampled)) old", .dim)])) }
+        if let sampled = member.sampledAt { rows.append(("figures", [Span("\(Format.age(now.since(sampled))) old", .dim)])) }
         let labels = isSmall ? rows.map(\.0.cellWidth).max() ?? 18 : 18, width = overlayColumns(60) - labels - 5
         // Reasons take the rows that they need.
         let lines = rows.flatMap { label, spans -> [(String, [Span])] in spans.wrapped(width).enumerated().map { ($0.offset == 0 ? label : "", $0.element) } }

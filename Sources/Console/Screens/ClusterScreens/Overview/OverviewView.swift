@@ -83,7 +83,7 @@ extension OverviewScreen {
     }
 
     private func row(of member: MemberState) -> NodeRow {
-        let state = standing(of: member), age = member.sampledAt.map { now - $0 } ?? 0
+        let state = standing(of: member), age = member.sampledAt.map { now.since($0).milliseconds } ?? 0
         return NodeRow(member: member, state: state, isGone: !member.isUp || state == .starting, isStale: age > 3 * max(1_000, cluster.periodMilliseconds))
     }
 
@@ -151,13 +151,14 @@ extension OverviewScreen {
             let role = RoleLanes.text(found.state)
             return .text("\(found.works ? "?" : role.glyph) \(age)", found.works ? .warn : role.slot)
         }
-        return .text(row.member.startedAt.map { Format.age(milliseconds: now - $0) }, .dim)
+        return .text(row.member.startedAt.map { Format.age(now.since($0)) }, .dim)
     }
 
     /// nil: the figures of the nodes are current.
     var dataAge: Span? {
-        guard let last = clusterHeardAt, now - last > 3 * max(1_000, cluster.periodMilliseconds) else { return nil }
-        return Span("\(Format.age(milliseconds: now - last)) old", .warn)
+        guard let last = clusterHeardAt, now.since(last).milliseconds > 3 * max(1_000, cluster.periodMilliseconds)
+        else { return nil }
+        return Span("\(Format.age(now.since(last))) old", .warn)
     }
 
     /// - Parameter isBelowDiagram: the diagram's title has the facts about the whole cluster.

@@ -52,7 +52,7 @@ struct ElectionsScreen: Screen {
         let isElecting = elections.pending.map { pictureText.isNews($0.lostAt) } ?? false
         let isRunning = timeMode == .slow || timeMode == .normal && isElecting
         if isRunning, state.step == nil, picture.hasFrames {
-            return now.advanced(byMilliseconds: Model.animationMilliseconds)
+            return now.later(by: .milliseconds(Model.animationMilliseconds))
         }
         return state.right == nil ? now.later(by: max(.milliseconds(250), state.perColumn)) : nil
     }

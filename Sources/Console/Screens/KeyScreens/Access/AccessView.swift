@@ -62,8 +62,8 @@ extension AccessScreen {
     private var age: String {
         guard let read = state.heardAt else { return "reading…" }
         // Some servers count changes. Those are asked all the time.
-        if state.control?.revision != nil, now - read < 30_000 { return "live" }
-        return "as of \(Format.age(milliseconds: now - read)) ago, F5 reads again"
+        if state.control?.revision != nil, now.since(read) < .seconds(30) { return "live" }
+        return "as of \(Format.age(now.since(read))) ago, F5 reads again"
     }
 
     // MARK: Users and roles

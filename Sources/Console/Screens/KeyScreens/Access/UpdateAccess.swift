@@ -5,10 +5,10 @@ import QuarterdeckWidgets
 
 extension AccessScreen {
     /// How often it is looked whether users or roles changed. Each look is an entry of real etcd's log.
-    private static let checkMilliseconds: Int64 = 10_000
-    private static let retryMilliseconds: Int64 = 5_000
+    private static let checkInterval: TimeSpan = .seconds(10)
+    private static let retryDelay: TimeSpan = .seconds(5)
     /// An answer that does not come is not waited for any longer. Partial ones count.
-    private static let patienceMilliseconds: Int64 = 30_000
+    private static let responseTimeout: TimeSpan = .seconds(30)
 
     // MARK: Asking
 
@@ -20,13 +20,13 @@ extension AccessScreen {
 
     /// nil: it is known, and the servers do not count changes, so that all would have to be read again to see one. F5 does.
     package var due: Moment? {
-        if let asked = state.askedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        if let asked = state.askedAt { return asked.later(by: Self.responseTimeout) }
         guard let control = state.control, let heard = state.heardAt else { return now }
         if replay != nil { return nil }
-        if control.failure != nil { return heard.advanced(byMilliseconds: Self.retryMilliseconds) }
+        if control.failure != nil { return heard.later(by: Self.retryDelay) }
         // A user without the root role has only a few entries to read.
         let isCostly = control.revision == nil && control.refusals.isEmpty
-        return isCostly ? nil : heard.advanced(byMilliseconds: Self.checkMilliseconds)
+        return isCostly ? nil : heard.later(by: Self.checkInterval)
     }
 
     /// Everything is read again.

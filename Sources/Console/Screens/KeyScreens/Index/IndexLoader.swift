@@ -169,7 +169,7 @@ package struct IndexLoader: Hashable, Sendable {
             if !isPaused { failure = nil }
             keyCount = max(keyCount, Int64(index.keys.count) + index.unreadCount(around: .everything))
             guard page.keys.count >= Limit.firstPage else { break }
-            let took = max(now - read.sentAt, Limit.pageMilliseconds / 16)
+            let took = max(now.since(read.sentAt).milliseconds, Limit.pageMilliseconds / 16)
             pageSize = max(Limit.firstPage, page.keys.count * Int(Limit.pageMilliseconds) / Int(took))
         }
         return true

@@ -28,7 +28,7 @@ struct IndexWatch: Hashable, Sendable {
             guard let bytes = cluster.storeBytes, let time = cluster.members.compactMap(\.sampledAt).max() else {
                 return false
             }
-            let elapsed = size.map { time - $0.at }
+            let elapsed = size.map { time.since($0.at).milliseconds }
             guard elapsed ?? .max >= widenMilliseconds.calm else { return false }
             guard let former = exchange(&size, with: SizeSample(bytes: bytes, at: time)), let elapsed else {
                 return false

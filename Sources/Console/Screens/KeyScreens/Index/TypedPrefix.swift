@@ -32,7 +32,7 @@ extension KeysScreen {
         let refreshed = state.typedPrefix?.refreshed
         if state.typedPrefix?.prefix != prefix {
             state.typedPrefix = TypedPrefix(prefix: prefix, refreshed: refreshed)
-            console.typingPauseAt = now.advanced(byMilliseconds: TypedPrefix.pauseMilliseconds)
+            console.typingPauseAt = now.later(by: .milliseconds(TypedPrefix.pauseMilliseconds))
         }
         if let due = console.typingPauseAt, now < due { return }
         console.typingPauseAt = nil

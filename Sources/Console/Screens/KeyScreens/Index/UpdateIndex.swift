@@ -122,7 +122,7 @@ extension KeysScreen {
     mutating func watchIsBehind() {
         guard case .on = state.watch.phase else { return }
         guard screen == .keys, state.past == nil else { return endWatch() }
-        let rate = world.rates.highest(from: now.advanced(byMilliseconds: -30_000), to: now) ?? 0
+        let rate = world.rates.highest(from: now.earlier(by: .seconds(30)), to: now) ?? 0
         var narrowing = state.watch.narrowing ?? IndexWatch.Narrowing(since: now, rate: rate)
         if narrowing.ranges == openRanges { narrowing.tooBusy = narrowing.ranges }
         (narrowing.ranges, narrowing.due) = (nil, now)
@@ -133,14 +133,14 @@ extension KeysScreen {
     mutating func settleWatch() {
         guard var narrowing = state.watch.narrowing, state.past == nil else { return }
         let (calm, anyway) = IndexWatch.widenMilliseconds
-        let rate = world.rates.highest(from: now.advanced(byMilliseconds: -calm), to: now)
+        let rate = world.rates.highest(from: now.earlier(by: .milliseconds(calm)), to: now)
         let isCalm = narrowing.hasLittleGrowth(in: cluster) || rate.map { 4 * $0 <= narrowing.rate } == true
-        if now - narrowing.since >= (isCalm ? calm : anyway) { return reload() }
+        if now.since(narrowing.since).milliseconds >= (isCalm ? calm : anyway) { return reload() }
         var wanted = openRanges
         let isTooBusy = narrowing.tooBusy.map { $0.intervals.map(\.range).allSatisfy(wanted.covers) } ?? false
         if isTooBusy { wanted = KeyRangeSet(state.selectedKey.map { [.single($0)] } ?? []) }
         let isWatched = narrowing.ranges.map { wanted.intervals.map(\.range).allSatisfy($0.covers) } ?? false
-        narrowing.due = isWatched ? nil : narrowing.due ?? now.advanced(byMilliseconds: IndexWatch.restMilliseconds)
+        narrowing.due = isWatched ? nil : narrowing.due ?? now.later(by: .milliseconds(IndexWatch.restMilliseconds))
         let isDue = narrowing.due.map { $0 <= now } ?? false
         if isDue { (narrowing.ranges, narrowing.due, narrowing.isOnlySelection) = (wanted, nil, isTooBusy) }
         state.watch.narrowing = narrowing

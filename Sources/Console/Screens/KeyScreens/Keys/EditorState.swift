@@ -78,7 +78,7 @@ package struct EditorState: Hashable, Sendable {
     private static let countedLimit = 32 * 1_024
     /// Texts up to this size are checked after every key.
     static let judgeAtOnceLimit = 4 * 1_024
-    private static let judgeRestMilliseconds: Int64 = 150
+    private static let judgeRest: TimeSpan = .milliseconds(150)
 
     package init(key: Key, base: KeyValue?, value: [UInt8]? = nil) {
         self.key = key
@@ -183,7 +183,7 @@ package struct EditorState: Hashable, Sendable {
         if text.byteCount > EditorState.judgeAtOnceLimit {
             if awaitedState != text.state || judgeAt == nil {
                 awaitedState = text.state
-                judgeAt = now.advanced(byMilliseconds: EditorState.judgeRestMilliseconds)
+                judgeAt = now.later(by: EditorState.judgeRest)
             }
             if let due = judgeAt, now < due { return }
         }

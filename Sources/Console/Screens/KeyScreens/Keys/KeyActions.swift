@@ -20,7 +20,7 @@ extension KeysScreen {
             state.search?.askAt = now
             state.isRereading = true
         } else if let revision, revision > state.watch.revision {
-            let until = now.advanced(byMilliseconds: Self.ownWriteMilliseconds)
+            let until = now.later(by: Self.ownWriteTime)
             state.ownWrite = KeysState.OwnWrite(revision: revision, until: until)
         }
         state.lostAt = nil

@@ -107,12 +107,12 @@ struct KeyCells {
 
     /// nil: no change in the last minute.
     func changeSlot(_ row: KeyRow) -> Slot? {
-        changes?[row.path].flatMap { now - $0 < 5_000 ? .change : now - $0 < 60_000 ? .dim : nil }
+        changes?[row.path].flatMap { now.since($0) < .seconds(5) ? .change : now.since($0) < .minutes(1) ? .dim : nil }
     }
 
     func ageSpan(_ row: KeyRow) -> Span {
         Span(
-            changeSlot(row).map { _ in " Δ" + Format.age(milliseconds: now - (changes?[row.path] ?? now)).leftPadded(4)
+            changeSlot(row).map { _ in " Δ" + Format.age(now.since(changes?[row.path] ?? now)).leftPadded(4)
             }
                 ?? "", changeSlot(row) ?? .dim)
     }

@@ -36,7 +36,7 @@ package struct KeyComparison: Hashable, Sendable {
     /// `backup.db (rev 48,102, 3 h old)`.
     func fullName(at now: Moment) -> String {
         guard let snapshot else { return fromText }
-        let age = snapshot.savedAt.map { ", \(Format.age(milliseconds: max(0, now - $0))) old" } ?? ""
+        let age = snapshot.savedAt.map { ", \(Format.age(now.since($0))) old" } ?? ""
         return "\(fromText) (rev \(Format.count(snapshot.revision))\(age))"
     }
 

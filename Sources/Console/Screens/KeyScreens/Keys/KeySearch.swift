@@ -258,7 +258,7 @@ package struct KeySearch: Hashable, Sendable {
     mutating func followFilter(at now: Moment) {
         guard cursor.filter.text != text else { return }
         (text, wantsAll, isRevisited) = (cursor.filter.text, false, false)
-        askAt = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
+        askAt = now.later(by: .milliseconds(2 * KeysState.restMilliseconds))
         if isBySize || cursor.applied.listsDeleted && !listsDeleted { tree = nil }
         cursor.select(0)
     }

@@ -13,7 +13,7 @@ struct RetryPlan: Hashable, Sendable {
     mutating func failed(at now: Moment) {
         guard due == nil else { return }
         pause = min(RetryPlan.longestMilliseconds, max(RetryPlan.firstMilliseconds, pause * 2))
-        due = now.advanced(byMilliseconds: pause)
+        due = now.later(by: .milliseconds(pause))
     }
 
     mutating func begin() { due = nil }

@@ -7,7 +7,7 @@ extension KeysScreen {
     private enum Need { case nothing, selection, content }
 
     /// After this time, a write of this console counts as shown.
-    static let ownWriteMilliseconds: Int64 = 2_000
+    static let ownWriteTime: TimeSpan = .seconds(2)
 
     /// An action waits for everything unless it is listed here, so a new one is safe.
     private func need(of verb: Verb) -> Need {

@@ -89,7 +89,7 @@ extension KeysScreen {
             return line(.warning, "\(head) The oldest one is now \(Format.count(kept)).", head, key: "Esc", does: "now")
         }
         if let past = state.past {
-            let age = past.at.map { ", \(Format.age(milliseconds: now - $0)) ago" } ?? "", revision = Format.count(past.revision)
+            let age = past.at.map { ", \(Format.age(now.since($0))) ago" } ?? "", revision = Format.count(past.revision)
             return line(
                 .neutral, "These are the keys at revision \(revision)\(age). They cannot be changed. B restores them.",
                 "These are the keys at revision \(revision)\(age). They cannot be changed.",
@@ -100,7 +100,7 @@ extension KeysScreen {
         }
         if state.isOld { return line(.warning, "These keys are from one member, and may be old.", "May be old: from one member", key: "o", does: "ends that") }
         if case .stopped(let since, let reason, let nextTry)? = state.following {
-            let head = "Changes have not been followed for \(Format.age(milliseconds: now - since))", tail = nextTry.map { " Again in \(Format.age(milliseconds: max(0, $0 - now)))." } ?? ""
+            let head = "Changes have not been followed for \(Format.age(now.since(since)))", tail = nextTry.map { " Again in \(Format.age($0.since(now)))." } ?? ""
             return line(.warning, "\(head): \(reason).\(tail)", "\(head).\(tail)", "\(head).", key: "F5", does: "reads again")
         }
         if let failure = state.loader.failure, !state.loader.index.old(in: .everything).isEmpty {

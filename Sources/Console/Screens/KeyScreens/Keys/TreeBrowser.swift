@@ -6,7 +6,7 @@ import QuarterdeckScreenKit
 struct TreeBrowser: Hashable, Sendable {
     /// A write of our own can be acknowledged before the watch reports it. The wait also keeps the keys that were
     /// typed for a mistyped path away from the selected row.
-    private static let missingMilliseconds: Int64 = 1_000
+    private static let missingTime: TimeSpan = .seconds(1)
     /// The top opens its only directory if there are at most so many keys beside it.
     private static let topLimit = 200
 
@@ -121,7 +121,7 @@ struct TreeBrowser: Hashable, Sendable {
         if let row = around.compactMap(tree.row).last { cursor.reveal(row) }
         let (since, isOptional) = (missingSince ?? now, isRevealOptional)
         missingSince = since
-        guard isOptional || now - since > Self.missingMilliseconds else { return false }
+        guard isOptional || now.since(since) > Self.missingTime else { return false }
         reveal = nil
         return !isOptional
     }

@@ -14,7 +14,7 @@ struct TreePreview: Hashable, Sendable {
     var pausedAt: Moment?
 
     /// The pause before a playground's names are read again.
-    fileprivate static let pauseMilliseconds: Int64 = 10_000
+    fileprivate static let pauseLength: TimeSpan = .seconds(10)
     private static let depthLimit = 8
     fileprivate static let ownPrefix = Key(Key.consolePrefix)
 
@@ -105,7 +105,7 @@ extension KeysScreen {
         if state.watch.phase == .off, cluster.kind == .playground {
             // The first call finds no watch either.
             let since = preview.pausedAt ?? (state.hasUsersKeys && state.wasPreviewed ? now : nil)
-            let isDue = since.map { abs(now - $0) >= TreePreview.pauseMilliseconds } ?? true
+            let isDue = since.map { now.since($0).magnitude >= TreePreview.pauseLength } ?? true
             preview.pausedAt = isDue ? nil : since
             if isDue { restartWatch() }
         }

@@ -101,7 +101,7 @@ extension KeysScreen {
         if state.value.key != state.selectedKey {
             state.value = ValuePane(key: state.selectedKey)
             (state.history, state.isValueOutdated) = (HistoryPane(), false)
-            state.previewDue = state.selectedKey == nil ? nil : now.advanced(byMilliseconds: KeysState.restMilliseconds)
+            state.previewDue = state.selectedKey == nil ? nil : now.later(by: .milliseconds(KeysState.restMilliseconds))
         }
         // An action waits for this value, so the selection need not rest first.
         if console.typeAhead != nil, state.value.current == nil || state.isValueOutdated, state.previewDue != nil {
@@ -166,14 +166,14 @@ extension KeysScreen {
     mutating func schedulePreview() {
         guard screen == .keys else { return }
         // Not postponed, so that a key that changes all the time is still read, ten times a second.
-        if state.previewDue == nil { state.previewDue = now.advanced(byMilliseconds: state.value.current == nil ? KeysState.restMilliseconds : 100) }
+        if state.previewDue == nil { state.previewDue = now.later(by: .milliseconds(state.value.current == nil ? KeysState.restMilliseconds : 100)) }
     }
 
     mutating func loadPreview() {
         state.previewDue = nil
         guard let key = state.selectedKey, state.value.key == key else { return }
-        if case .loading(_, let since) = state.value.content, now - since < 15_000 {
-            state.previewDue = now.advanced(byMilliseconds: 100)
+        if case .loading(_, let since) = state.value.content, now.since(since) < .seconds(15) {
+            state.previewDue = now.later(by: .milliseconds(100))
             return
         }
         let request = newRequest()
@@ -186,7 +186,7 @@ extension KeysScreen {
         if state.previewDue == nil || value?.modRevision != state.value.current?.modRevision {
             state.isValueOutdated = false
         }
-        state.value.wasSlow = now - since > 500 && value?.value.count ?? 0 > 64 << 10
+        state.value.wasSlow = now.since(since) > .milliseconds(500) && value?.value.count ?? 0 > 64 << 10
         if let failure {
             state.value.content = .failed(failure)
             state.retry.failed(at: now)
@@ -217,7 +217,7 @@ extension KeysScreen {
         let known = leases.first { $0.id == id }
         let interval = known.map { $0.leftSeconds < 0 ? 60_000 : min(5_000, $0.halfLifeMilliseconds) } ?? 5_000
         let last = [known?.sampledAt, state.leaseAskedAt[id]].compactMap(\.self).max()
-        guard last.map({ abs(now - $0) >= interval }) ?? true else { return }
+        guard last.map({ now.since($0).magnitude.milliseconds >= interval }) ?? true else { return }
         state.leaseAskedAt = [id: now]
         ask(.loadLease(id))
     }

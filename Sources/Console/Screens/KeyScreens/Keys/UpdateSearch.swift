@@ -11,7 +11,7 @@ extension KeysScreen {
         let awaitsWatch = state.watch.phase == .awaitingPage && state.fillsIndex && !state.loader.index.isComplete
         let isDue = search.askAt.map { $0 <= now || console.typeAhead != nil } ?? false
         if isDue, awaitsWatch {
-            state.search?.askAt = now.advanced(byMilliseconds: KeysState.restMilliseconds)
+            state.search?.askAt = now.later(by: .milliseconds(KeysState.restMilliseconds))
         } else if isDue || search.isOutdated(by: state.loader, isFilling: state.fillsIndex) {
             runSearch()
         }
@@ -94,7 +94,8 @@ extension KeysScreen {
 
     /// A key that is pressed just after the cursor has jumped was meant for the row before the jump.
     func lossObstacle(to verb: KeysVerb) -> Obstacle? {
-        guard let lostAt = state.lostAt, (0..<700).contains(now - lostAt), actsOnRow(verb), state.list.count > 0
+        guard let lostAt = state.lostAt, (0..<700).contains(now.since(lostAt).milliseconds), actsOnRow(verb),
+            state.list.count > 0
         else { return nil }
         return "the selected key has just left the list, and this is the next one: press again"
     }

@@ -41,7 +41,7 @@ struct ValueView {
         case .nothing, .loading, .loaded: break
         }
         guard let current = pane.current else {
-            if case .loading(_, let since) = pane.content, screen.now - since >= 150 { screen.drawPlaceholder(&canvas, inside, "loading…") }
+            if case .loading(_, let since) = pane.content, screen.now.since(since) >= .milliseconds(150) { screen.drawPlaceholder(&canvas, inside, "loading…") }
             return
         }
         let area = screen.listPart(of: .value, inside)
@@ -101,7 +101,7 @@ struct ValueView {
         guard !rect.isEmpty, let former = screen.state.value.former, let document = screen.state.value.formerDocument else { return }
         let inside = canvas.panel(rect, title: [Span("Before", .title, .bold)], right: [Span("\(Format.bytes(former.value.count))", .dim)])
         guard inside.rows > 2 else { return }
-        let age = former.at.map { ", \(Format.age(milliseconds: screen.now - $0)) ago" } ?? ""
+        let age = former.at.map { ", \(Format.age(screen.now.since($0))) ago" } ?? ""
         canvas.text("version \(former.version), of revision \(Format.count(former.revision))\(age)", inside.column, inside.row, width: inside.columns, .ink(.dim))
         drawDocument(&canvas, document, changed: screen.state.value.oldLines, screen.listPart(of: .value, inside))
     }
@@ -121,7 +121,7 @@ struct ValueView {
     /// The longest text that fits. The lease has a colour if it ends soon.
     private func metadata(_ value: KeyValue, width: Int) -> [Span] {
         let summary = value.summary, revision = Format.count(summary.modRevision)
-        let age = screen.state.history.versions.first { $0.revision == summary.modRevision }?.at.map { ", \(Format.age(milliseconds: screen.now - $0)) ago" } ?? ""
+        let age = screen.state.history.versions.first { $0.revision == summary.modRevision }?.at.map { ", \(Format.age(screen.now.since($0))) ago" } ?? ""
         var lease = [Span("; no lease", .dim)], shortLease = lease
         if summary.lease != 0 {
             let id = Format.hex(summary.lease), known = screen.leases.first { $0.id == summary.lease }
@@ -169,7 +169,7 @@ struct ValueView {
             Column("", revisions.map(\.cellWidth).max() ?? 1, .right, rank: 0) { .text(revisions[$0], .dim) },
             Column("", 7, .right, rank: 1) { row in
                 let time = screen.timeOfWrite(versions[row].revision) ?? versions[row].at
-                return .text(time.map { Format.age(milliseconds: screen.now - $0) }, .dim)
+                return .text(time.map { Format.age(screen.now.since($0)) }, .dim)
             },
             Column("", 1, rank: 1) { _ in .empty },
             Column("", 12, rank: 0, isFlexible: true) { index in .fitted { change(history, index, width: $0) } },

@@ -16,35 +16,37 @@ package struct LeaseFacts: Hashable, Sendable {
     package var failure: String?
 
     /// A little longer than the interval at which visible leases are read.
-    private static let maxGapMilliseconds: Int64 = 7_000
+    private static let maxGap: TimeSpan = .seconds(7)
 
     package var isGone: Bool { state.map { $0.leftSeconds < 0 } ?? false }
 
     func leftSeconds(at now: Moment) -> Int64? { state?.secondsLeft(at: now) }
 
     /// Since it was granted or renewed. A new leader starts the time of all leases anew, which looks the same.
-    func silentSeconds(at now: Moment) -> Int64? { renewedAt.map { max(0, now - $0) / 1_000 } }
+    func silentSeconds(at now: Moment) -> Int64? { renewedAt.map { max(0, now.since($0).milliseconds) / 1_000 } }
 
     var renewedAt: Moment? {
         guard let state, !isGone else { return nil }
         // Servers cut what is left to whole seconds.
-        return state.sampledAt.advanced(byMilliseconds: -1_000 * max(0, state.grantedSeconds - state.leftSeconds - 1))
+        return state.sampledAt.earlier(by: .milliseconds(1_000 * max(0, state.grantedSeconds - state.leftSeconds - 1)))
     }
 
     /// When it will be gone unless it is renewed.
-    var endsAt: Moment? { state.map { $0.sampledAt.advanced(byMilliseconds: 1_000 * ($0.leftSeconds + 1)) } }
+    var endsAt: Moment? { state.map { $0.sampledAt.later(by: .milliseconds(1_000 * ($0.leftSeconds + 1))) } }
 
     package mutating func hear(_ reading: LeaseReading, at now: Moment, electedAt: Moment? = nil) {
         heardAt = now
         failure = reading.failure
         if let state = reading.state {
             // Several renewals may lie between distant samples. And a new leader starts the time of all leases anew.
-            let isClose = self.state.map { state.sampledAt - $0.sampledAt <= Self.maxGapMilliseconds } ?? false
-            let before = renewedAt.flatMap { at in isClose && electedAt.map { at - $0 > 3_000 } != false ? at : nil }
+            let isClose = self.state.map { state.sampledAt.since($0.sampledAt) <= Self.maxGap } ?? false
+            let before = renewedAt.flatMap { at in isClose && electedAt.map { at.since($0) > .seconds(3) } != false ? at : nil }
             let isSame = self.state?.grantedSeconds == state.grantedSeconds
             if !isSame { intervalSeconds = nil }
             self.state = state
-            if isSame, let before, let after = renewedAt, after - before > 1_500 { intervalSeconds = min(intervalSeconds ?? .max, (after - before) / 1_000) }
+            if isSame, let before, let after = renewedAt, after.since(before) > .milliseconds(1_500) {
+                intervalSeconds = min(intervalSeconds ?? .max, after.since(before).milliseconds / 1_000)
+            }
         }
         if let keys = reading.keys {
             self.keys = keys
@@ -56,7 +58,7 @@ package struct LeaseFacts: Hashable, Sendable {
 extension LeaseState {
     /// Counts down from the sample. nil: the sample has run out, and only another read can show whether the lease has.
     func secondsLeft(at now: Moment) -> Int64? {
-        let age = max(0, now - sampledAt) / 1_000
+        let age = max(0, now.since(sampledAt).milliseconds) / 1_000
         return age == 0 || age < leftSeconds ? max(0, leftSeconds - age) : nil
     }
 

@@ -7,7 +7,7 @@ extension LeasesScreen {
     private static let listMilliseconds: Int64 = 5_000
     /// Leases in one question, and how far apart these are: 64 leases a second at most.
     private static let batchLeases = 16
-    private static let batchMilliseconds: Int64 = 250
+    private static let batchInterval: TimeSpan = .milliseconds(250)
     /// A filter or an order waits for all leases. Their first read goes as fast as the cluster responds.
     private static let unreadBatchLeases = 512
     /// How old details may get: of the selected lease, of visible ones, of those next to them.
@@ -16,7 +16,7 @@ extension LeasesScreen {
     private static let nearMilliseconds: Int64 = 20_000
     private static let sortedAtOnce = 1_000
     /// An answer that does not come is not waited for any longer.
-    private static let patienceMilliseconds: Int64 = 15_000
+    private static let responseTimeout: TimeSpan = .seconds(15)
 
     // MARK: Asking
 
@@ -32,7 +32,7 @@ extension LeasesScreen {
             let questions = (ids + state.unread.prefix(Self.unreadBatchLeases)).uniqued().map(question)
             if !questions.isEmpty {
                 state.batchAskedAt = now
-                state.nextBatch = now.advanced(byMilliseconds: Self.batchMilliseconds)
+                state.nextBatch = now.later(by: Self.batchInterval)
                 ask(.leases(.read(questions)))
             }
         }
@@ -45,16 +45,16 @@ extension LeasesScreen {
 
     /// A server sorts its leases to list them, so that it is busy with it for a hundredth of the time at most.
     private var listDue: Moment {
-        if let asked = state.listAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        if let asked = state.listAskedAt { return asked.later(by: Self.responseTimeout) }
         guard let heard = state.listAt, let list = state.list else { return now }
         // A short list was slow for another reason, such as an election.
         let size = if case .keys(let scanned, _, _) = list.source { 10 * scanned } else { Int64(list.count) }
-        return heard.advanced(byMilliseconds: max(Self.listMilliseconds, min(100 * list.tookMilliseconds, size)))
+        return heard.later(by: .milliseconds(max(Self.listMilliseconds, min(100 * list.tookMilliseconds, size))))
     }
 
     /// nil: nothing to ask.
     private var batchDue: Moment? {
-        if let asked = state.batchAskedAt { return asked.advanced(byMilliseconds: Self.patienceMilliseconds) }
+        if let asked = state.batchAskedAt { return asked.later(by: Self.responseTimeout) }
         if !state.unread.isEmpty { return now }
         if !state.rereading.isEmpty { return state.nextBatch }
         return candidates.map(\.due).min().map { max($0, state.nextBatch) }
@@ -71,9 +71,9 @@ extension LeasesScreen {
             let id = state.rows[place]
             let wait = place == selection ? Self.selectedMilliseconds : first..<end ~= place ? Self.visibleMilliseconds : Self.nearMilliseconds
             guard let fact = state.facts[id] else { return (id, Moment(milliseconds: 0)) }
-            var due = fact.heardAt.advanced(byMilliseconds: fact.isGone ? Self.nearMilliseconds : wait)
+            var due = fact.heardAt.later(by: .milliseconds(fact.isGone ? Self.nearMilliseconds : wait))
             if !fact.isGone, let lease = fact.state {
-                due = min(due, fact.heardAt.advanced(byMilliseconds: lease.halfLifeMilliseconds))
+                due = min(due, fact.heardAt.later(by: .milliseconds(lease.halfLifeMilliseconds)))
             }
             return (id, due)
         }
@@ -86,7 +86,7 @@ extension LeasesScreen {
         let lacksNames = keys.first.count < min(names, keys.count)
         // A client grants a lease first, and then writes its key.
         let wait = keys.refusal != nil ? 60_000 : keys.count == 0 ? 0 : 10_000 + 10 * Int64(keys.count)
-        return LeaseQuestion(id: id, names: lacksNames || now - at >= wait ? names : nil)
+        return LeaseQuestion(id: id, names: lacksNames || now.since(at).milliseconds >= wait ? names : nil)
     }
 
     // MARK: Hearing
@@ -143,7 +143,7 @@ extension LeasesScreen {
         state.holders = Dictionary(held) { first, _ in first }
         if isFirst { reorder() } else { state.rebuild(at: now) }
         if state.needsAll, state.rereading.isEmpty {
-            let old = state.facts.filter { now - $0.value.heardAt >= Self.nearMilliseconds || $0.value.failure != nil }
+            let old = state.facts.filter { now.since($0.value.heardAt).milliseconds >= Self.nearMilliseconds || $0.value.failure != nil }
             state.rereading = old.keys.sorted()[...]
         }
         if let selected, state.leases.selection > 0, !state.rows.contains(selected) { say("lease …\(LeaseText.short(selected)) has ended", .dim) }

@@ -117,7 +117,7 @@ struct DirectoryPane: Hashable, Sendable {
             }
             guard due == nil, isAffected(by: change) else { continue }
             // A larger table is read less often.
-            due = now.advanced(byMilliseconds: 500 + 2 * min(totalCount ?? 0, Int64(AlikeDirectories.keyLimit)))
+            due = now.later(by: .milliseconds(500 + 2 * min(totalCount ?? 0, Int64(AlikeDirectories.keyLimit))))
         }
     }
 

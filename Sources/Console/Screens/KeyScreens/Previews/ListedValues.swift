@@ -21,7 +21,7 @@ struct ListedValues: Hashable, Sendable {
     /// A read without a response is replaced after this time, or when its rows have left the screen.
     private static let timeoutMilliseconds: Int64 = 120_000
     /// The pause for a key that could not be read.
-    private static let retryMilliseconds: Int64 = 5_000
+    private static let retryDelay: TimeSpan = .seconds(5)
     /// Limits the traffic for large values that change all the time to 1 MB a second.
     private static let bytesPerMillisecond = 1_000
     private static let restMilliseconds: Int64 = 100
@@ -38,7 +38,7 @@ struct ListedValues: Hashable, Sendable {
     mutating func plan(for visible: [KeySummary], at now: Moment) -> [Key] {
         if let read {
             let isWanted = visible.contains { read.keys.contains($0.key) }
-            if isWanted, (0..<Self.timeoutMilliseconds).contains(now - read.since) { return [] }
+            if isWanted, (0..<Self.timeoutMilliseconds).contains(now.since(read.since).milliseconds) { return [] }
         }
         var wanted: [(key: Key, from: Moment)] = []
         for summary in visible where self[summary.key].map({ $0.key.modRevision < summary.modRevision }) ?? true {
@@ -49,7 +49,7 @@ struct ListedValues: Hashable, Sendable {
             return []
         }
         // Rows that scroll by are not read.
-        let next = max(first, now.advanced(byMilliseconds: KeysState.restMilliseconds))
+        let next = max(first, now.later(by: .milliseconds(KeysState.restMilliseconds)))
         due = min(due ?? next, next)
         guard let due, due <= now else { return [] }
         self.due = nil
@@ -76,13 +76,13 @@ struct ListedValues: Hashable, Sendable {
     mutating func receive(_ id: RequestID, _ previews: [KeyPreview], at now: Moment) -> Bool {
         guard let read, read.id == id else { return false }
         self.read = nil
-        let retry = now.advanced(byMilliseconds: Self.retryMilliseconds)
+        let retry = now.later(by: Self.retryDelay)
         // Only changed keys are read, so the old summary of one that could not be read is wrong.
         for key in read.keys { entries[key] = Entry(preview: nil, restsUntil: retry) }
         let traffic = Int64(previews.reduce(0) { $0 + $1.value.sizeBytes } / Self.bytesPerMillisecond)
         // On a slow link they take at most a quarter of the time.
-        let pause = traffic >= 32 ? max(traffic, 3 * (now - read.since)) : 0
-        let until = now.advanced(byMilliseconds: max(Self.restMilliseconds, pause))
+        let pause = traffic >= 32 ? max(traffic, 3 * now.since(read.since).milliseconds) : 0
+        let until = now.later(by: .milliseconds(max(Self.restMilliseconds, pause)))
         for preview in previews { entries[preview.key.key] = Entry(preview: preview, restsUntil: until) }
         return true
     }

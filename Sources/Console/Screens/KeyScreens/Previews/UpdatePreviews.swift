@@ -12,7 +12,7 @@ extension KeysScreen {
         let children = prefix.map { (state.search?.tree ?? state.tree).children(of: $0, limit: DirectoryPane.childLimit) }
         if state.directory?.prefix != prefix {
             if state.directory?.request != nil { ask(.preview(.endTable)) }
-            let due = now.advanced(byMilliseconds: 2 * KeysState.restMilliseconds)
+            let due = now.later(by: .milliseconds(2 * KeysState.restMilliseconds))
             state.directory = children.map { DirectoryPane($0, due: due) }
         }
         guard let children, let separator = children.separator, var pane = state.directory.take() else { return }

@@ -45,7 +45,7 @@ extension ValueSummary {
             let name = Format.text(text)
             return first(["\(name), \(size)", name], quiet)
         case .certificate(let expires):
-            let left = expires - now
+            let left = expires.since(now).milliseconds
             let age = Format.age(milliseconds: abs(left))
             let state = left > 0 ? "expires in \(age)" : "expired \(age) ago"
             let texts = ["certificate, \(state)", "cert \(state)", state, left > 0 ? "cert \(age)" : "expired"]

@@ -50,7 +50,7 @@ extension RegistryScreen {
         let found = Format.plural(count.counted, "object")
         let share = "\((count.counted * 100 + count.total / 2) / max(1, count.total))%"
         if state.isCounting { return [Span("\(share) · \(found)…", .warn)] }
-        let age = state.countedAt.map { " · \(Format.age(milliseconds: now - $0)) ago" } ?? ""
+        let age = state.countedAt.map { " · \(Format.age(now.since($0))) ago" } ?? ""
         if !count.isFinished { return [Span("stopped at \(share)", .warn), Span(age, .dim)] }
         return [Span(found + " · " + Format.bytes(Int(count.kinds.reduce(0) { $0 + $1.bytes })) + age, .dim)]
     }

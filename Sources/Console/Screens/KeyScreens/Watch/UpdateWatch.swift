@@ -82,7 +82,7 @@ extension WatchScreen {
         let times = [
             session.list.dueMilliseconds.map { Moment(milliseconds: $0) }, state.texts.due, session.nextFilter?.at,
             session.recent.due,
-            session.asked.isEmpty ? nil : now.advanced(byMilliseconds: 300),
+            session.asked.isEmpty ? nil : now.later(by: .milliseconds(300)),
         ]
         return times.compactMap(\.self).min()
     }
@@ -168,7 +168,7 @@ extension WatchScreen {
             guard !state.sessions[index].list.isHeld else { return }
             state.sessions[index].list.hold(at: line)
         } else {
-            guard state.rangAt.map({ abs(now - $0) >= 1_000 }) ?? true else { return }
+            guard state.rangAt.map({ now.since($0).magnitude >= .seconds(1) }) ?? true else { return }
             state.rangAt = now
             ask(.ringBell)
         }

@@ -44,7 +44,7 @@ extension WatchScreen {
         guard let index = state.index else { return }
         let filter = state.stream.applied
         let known = state.sessions[index].nextFilter?.filter ?? state.sessions[index].selection.filter
-        if filter.text != known.text { state.sessions[index].nextFilter = (filter, now.advanced(byMilliseconds: 120)) }
+        if filter.text != known.text { state.sessions[index].nextFilter = (filter, now.later(by: .milliseconds(120))) }
     }
 
     package mutating func stepBack() -> Bool {

@@ -155,7 +155,7 @@ struct Review: FormSequel {
         if case .reading = stage {
             complaint = "wait until the keys are read"
             // The next keys were typed for the screen after the write, and must not confirm this page.
-            let end = model.now.advanced(byMilliseconds: TypeAhead.pauseMilliseconds)
+            let end = model.now.later(by: .milliseconds(TypeAhead.pauseMilliseconds))
             model.console.typeAhead = TypeAhead(.pause(until: end))
         }
         guard stage == .ready else { return true }

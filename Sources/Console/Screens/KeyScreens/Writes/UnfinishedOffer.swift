@@ -18,7 +18,7 @@ struct UnfinishedOffer: Question {
 
     /// ` 3 d ago`, or nothing.
     private func age(_ model: Model) -> String {
-        work.savedAt.map { " \(Format.age(milliseconds: max(0, model.now - $0))) ago" } ?? ""
+        work.savedAt.map { " \(Format.age(model.now.since($0))) ago" } ?? ""
     }
 
     private func text(of edit: UnsavedEdit, _ model: Model) -> QuestionText {

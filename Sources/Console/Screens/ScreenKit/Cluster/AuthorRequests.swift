@@ -6,7 +6,7 @@ import QuarterdeckWidgets
 /// revision is asked for more than once.
 struct AuthorRequests: Sendable {
     private static let tryLimit = 3
-    private static let pauseMilliseconds: Int64 = 300
+    private static let pauseLength: TimeSpan = .milliseconds(300)
 
     private var tries: [Revision: Int] = [:]
     private var askedAt: Moment?
@@ -14,7 +14,7 @@ struct AuthorRequests: Sendable {
     /// Returns the revisions to ask for now.
     mutating func take(_ missing: [Revision], at now: Moment) -> [Revision] {
         let wanted = missing.filter { tries[$0, default: 0] < Self.tryLimit }
-        guard !wanted.isEmpty, askedAt.map({ now - $0 >= Self.pauseMilliseconds }) ?? true else { return [] }
+        guard !wanted.isEmpty, askedAt.map({ now.since($0) >= Self.pauseLength }) ?? true else { return [] }
         if tries.count > 1_024 { tries = [:] }
         for revision in wanted { tries[revision, default: 0] += 1 }
         askedAt = now

@@ -93,7 +93,7 @@ extension ClusterReader {
         switch fault.effect {
         case .down(let node, _):
             guard let member = verdict[node], member.state == .down, let since = member.since else { return nil }
-            return "down \(Format.age(milliseconds: now - since))"
+            return "down \(Format.age(now.since(since)))"
         case .paused(let node), .cut(.around(let node)): return lag(node)
         case .cut(.oneWay(let from, let to)): return trip(from, to)
         case .cut(.between): return quorumFacts().holds ? "quorum holds" : "no quorum"

@@ -34,8 +34,8 @@ package struct RateSeries: Hashable, Sendable {
     /// The most in a second between two times. The newest second counts until the next one is complete.
     package func highest(from: Moment, to: Moment) -> Int? {
         guard let end = secondStart, let last = perSecond.last else { return nil }
-        if from >= end { return from - end < 1_500 ? last : nil }
-        let first = perSecond.count - Int((end - from + 999) / 1_000), next = perSecond.count - Int(max(0, end - to) / 1_000)
+        if from >= end { return from.since(end) < .milliseconds(1_500) ? last : nil }
+        let first = perSecond.count - Int((end.since(from).milliseconds + 999) / 1_000), next = perSecond.count - Int(max(0, end.since(to).milliseconds) / 1_000)
         guard next > 0, first < next else { return nil }
         return perSecond[max(0, first)..<next].compactMap(\.self).max()
     }
@@ -49,7 +49,7 @@ package struct RateSeries: Hashable, Sendable {
         }
         // The clock was set back.
         if now < start { secondStart = now }
-        let elapsed = Int((now - start) / 1_000)
+        let elapsed = Int(now.since(start).milliseconds / 1_000)
         guard elapsed >= 1 else { return }
         var delta: Int?
         var revisions: ClosedRange<Revision>?
@@ -67,7 +67,7 @@ package struct RateSeries: Hashable, Sendable {
         canaryRevisions = canaryRevisions.filter { revision in oldest.map { revision >= $0 } ?? false }
         for _ in 0..<min(elapsed, RateSeries.seconds) { perSecond.append(delta) }
         if perSecond.count > RateSeries.seconds { perSecond.removeFirst(perSecond.count - RateSeries.seconds) }
-        secondStart = start.advanced(byMilliseconds: Int64(elapsed) * 1_000)
+        secondStart = start.later(by: .milliseconds(Int64(elapsed) * 1_000))
         atSecondStart = end
     }
 }

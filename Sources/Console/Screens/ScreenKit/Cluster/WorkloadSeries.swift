@@ -14,9 +14,9 @@ package struct WorkloadSeries: Hashable, Sendable {
 
     /// The seconds that overlap a time. The newest one counts until the next one is complete.
     package func samples(from: Moment, to: Moment) -> ArraySlice<WorkloadSample> {
-        let first = samples.partitioningIndex { $0.at > from.advanced(byMilliseconds: -1_000) }, next = samples.partitioningIndex { $0.at >= to }
+        let first = samples.partitioningIndex { $0.at > from.earlier(by: .seconds(1)) }, next = samples.partitioningIndex { $0.at >= to }
         if first < next { return samples[first..<next] }
-        guard isOn, let last = samples.last, first == samples.count, from - last.at < 2_500 else { return [] }
+        guard isOn, let last = samples.last, first == samples.count, from.since(last.at) < .milliseconds(2_500) else { return [] }
         return samples.suffix(1)
     }
 }

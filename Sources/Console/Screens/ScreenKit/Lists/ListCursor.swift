@@ -223,7 +223,7 @@ package struct ListPanel<ID: Hashable & Sendable>: Hashable, Sendable {
 
     /// Why nothing may be done to the selected row now. The row that was selected has just disappeared, and the key was probably meant for it.
     package func obstacle(at now: Moment) -> Obstacle? {
-        guard let loss, loss.row == cursor.selection, !rows.isEmpty, now - loss.at < 500 else { return nil }
+        guard let loss, loss.row == cursor.selection, !rows.isEmpty, now.since(loss.at) < .milliseconds(500) else { return nil }
         return "the selected row has just disappeared, and this is the next one: press again"
     }
 }

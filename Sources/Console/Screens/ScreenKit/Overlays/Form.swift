@@ -188,7 +188,7 @@ package struct Form: Overlay {
     /// Returns false when there is nothing to wait for.
     package mutating func wait(for requests: Set<RequestID>, at now: Moment) -> Bool {
         if content.patience == 0 { return false }
-        (sent, problem, closesAt) = (requests, nil, content.patience.map { now.advanced(byMilliseconds: $0) })
+        (sent, problem, closesAt) = (requests, nil, content.patience.map { now.later(by: .milliseconds($0)) })
         return isWaiting
     }
 

@@ -87,7 +87,7 @@ extension Model {
             AccessScreen.act(in: &self) { $0.perform(.refresh) }
             LeasesScreen.act(in: &self) { $0.perform(.refresh) }
         }
-        if let replay = page?.replay, replay != old?.replay { ask(.openRecording(path: replay.path, at: replay.at.advanced(byMilliseconds: -1))) }
+        if let replay = page?.replay, replay != old?.replay { ask(.openRecording(path: replay.path, at: replay.at.earlier(by: .milliseconds(1)))) }
     }
 
     private mutating func show(_ view: LessonPage.View) {

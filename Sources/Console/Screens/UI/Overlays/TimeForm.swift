@@ -27,7 +27,7 @@ struct TimeForm: FormContent {
             throw time.refusal(error.description)
         }
         // A time without seconds names the whole minute.
-        guard moment.advanced(byMilliseconds: 60_000) > span.lowerBound, moment <= span.upperBound else {
+        guard moment.later(by: .minutes(1)) > span.lowerBound, moment <= span.upperBound else {
             throw time.refusal("\(Format.dayAndClock(moment, zone: model.timeZone)) is outside of the recording")
         }
         model.show(moment)

@@ -206,7 +206,7 @@ extension ClusterDiagram.Node {
             figure("applied", member.applied.map { Format.count($0) }),
             figure("round trip", trip.map { Format.milliseconds($0) + " ms" }, isHigh: isFar),
             figure("database", member.limitedBytes.map { Format.bytes(Int($0)) }),
-            figure("up", member.startedAt.map { Format.age(milliseconds: world.now - $0) }),
+            figure("up", member.startedAt.map { Format.age(world.now.since($0)) }),
         ].compactMap(\.self)
     }
 }

@@ -26,7 +26,7 @@ extension OverviewScreen {
     var heartbeatDue: Moment? {
         guard state.showsDiagram, replay == nil, world.leader != nil, world.samples.count > 1 else { return nil }
         let stepMilliseconds: Int64 = 250
-        return now.advanced(byMilliseconds: stepMilliseconds - now.milliseconds % stepMilliseconds)
+        return now.later(by: .milliseconds(stepMilliseconds - now.milliseconds % stepMilliseconds))
     }
 
     func drawDiagram(_ canvas: inout Canvas, _ layout: OverviewLayout) {

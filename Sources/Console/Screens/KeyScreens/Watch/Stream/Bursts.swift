@@ -11,7 +11,7 @@ struct Burst: Sendable {
     /// Fewer events do not show the usual pause. They may be the first of a slow stream.
     private static let fewEvents = (count: 20, pauseMilliseconds: Int64(30_000))
     /// A burst that begins within this time after an equal one is a recurrence, and waits for the next.
-    fileprivate static let recurrenceMilliseconds: Int64 = 60_000
+    fileprivate static let recurrenceWindow: TimeSpan = .minutes(1)
 
     let id: Int
     let family: Int
@@ -62,15 +62,17 @@ struct Burst: Sendable {
     /// Whether a pause lies between that time and its first event. Otherwise it may have been running before.
     func began(after time: Moment) -> Bool {
         let usualPause =
-            count < Self.fewEvents.count ? Self.fewEvents.pauseMilliseconds : 3 * (last - first) / Int64(count)
-        return first - time > max(Self.pauseBounds.lowerBound, usualPause)
+            count < Self.fewEvents.count
+            ? Self.fewEvents.pauseMilliseconds : 3 * last.since(first).milliseconds / Int64(count)
+        return first.since(time).milliseconds > max(Self.pauseBounds.lowerBound, usualPause)
     }
 
     fileprivate func isOver(at now: Moment) -> Bool {
         let pause = min(
-            max(10 * (last - first) / Int64(count), Self.pauseBounds.lowerBound), Self.pauseBounds.upperBound)
+            max(10 * last.since(first).milliseconds / Int64(count), Self.pauseBounds.lowerBound),
+            Self.pauseBounds.upperBound)
         let least: Int64 = count < Self.fewEvents.count ? Self.fewEvents.pauseMilliseconds : 0
-        return abs(now - activeAt) >= max(pause, least, 3 * periodMilliseconds)
+        return now.since(activeAt).magnitude.milliseconds >= max(pause, least, 3 * periodMilliseconds)
     }
 
     /// Without the memory that only counting needs.
@@ -107,7 +109,9 @@ struct Bursts: Sendable {
         if bursts.isEmpty || !fresh.isEmpty && bursts.count < Self.groupLimit {
             lastID += 1
             var burst = Burst(id: lastID, change, line: line, shape: shape, fields: fresh)
-            if let last = ended[group], last.fields == fresh { burst.periodMilliseconds = change.event.at - last.at }
+            if let last = ended[group], last.fields == fresh {
+                burst.periodMilliseconds = change.event.at.since(last.at).milliseconds
+            }
             bursts.append(burst)
         }
         var chosen = fields.isEmpty ? 0 : bursts.count - 1
@@ -129,7 +133,7 @@ struct Bursts: Sendable {
             let group = Group(family: burst.family, kind: burst.kind)
             if hasEnded { ended[group] = (burst.fields, burst.last) } else { open[group, default: []].append(burst) }
         }
-        ended = ended.filter { !endsAll && abs(now - $0.value.at) < Burst.recurrenceMilliseconds }
+        ended = ended.filter { !endsAll && now.since($0.value.at).magnitude < Burst.recurrenceWindow }
     }
 }
 
@@ -139,7 +143,7 @@ extension Burst {
 
     /// From the longest to the shortest.
     var texts: [String] {
-        let span = count > 1 ? " in \(Format.age(milliseconds: max(1_000, last - first)))" : ""
+        let span = count > 1 ? " in \(Format.age(milliseconds: max(1_000, last.since(first).milliseconds)))" : ""
         let keys = Format.plural(Int64(count), "key")
         let whole = countsKeys ? "\(keys) \(kind.word)" : "\(kind.word) \(Format.count(count)) times"
         let brief = countsKeys ? "\(keys) \(kind.briefWord)" : "\(kind.briefWord) \(Format.count(count))×"

@@ -89,7 +89,7 @@ struct KeyFamily: Sendable {
         init(at now: Moment) { (first, last) = (now, now) }
 
         /// A short burst, such as a rollout, is worth reading.
-        var isBusy: Bool { count >= 30 || count >= 10 && last - first >= 20_000 }
+        var isBusy: Bool { count >= 30 || count >= 10 && last.since(first) >= .seconds(20) }
     }
 
     /// The counts are those of a `Tally`.
@@ -159,7 +159,7 @@ struct KeyFamily: Sendable {
         if !isCommon(change, at: now, needsShare: true) { odd.add(at: now) }
         var isRepeated = false
         if let index = keys.index(forKey: key) {
-            isRepeated = now - keys.values[index].last <= 30_000
+            isRepeated = now.since(keys.values[index].last) <= .seconds(30)
             if isRepeated { keys.values[index].count += 1 } else { keys.values[index] = Streak(at: now) }
             keys.values[index].last = now
         } else if hasRoom, keys.count < Self.keyLimit, key.bytes.count <= Self.keyLimitBytes {
@@ -207,10 +207,10 @@ struct KeyFamily: Sendable {
 
     /// Drops the keys and fields that have been quiet for a minute.
     mutating func forget(at now: Moment) {
-        keys = keys.filter { abs(now - $0.value.last) < 60_000 }
+        keys = keys.filter { now.since($0.value.last).magnitude < .minutes(1) }
         fields = fields.filter { $0.value.count(at: now) > 0 }
         vocabulary.forget(at: now)
-        if let time = overflowAt, abs(now - time) >= 60_000 { overflowAt = nil }
+        if let time = overflowAt, now.since(time).magnitude >= .minutes(1) { overflowAt = nil }
     }
 
     // MARK: The row

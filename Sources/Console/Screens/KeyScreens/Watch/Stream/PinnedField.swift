@@ -22,7 +22,7 @@ struct PinnedField: Sendable {
 
     static let spanMilliseconds: Int64 = 300_000
     /// Closer samples are merged, which bounds their number.
-    private static let stepMilliseconds: Int64 = 250
+    private static let stepLength: TimeSpan = .milliseconds(250)
 
     let id: ID
     /// Each holds until the next. Oldest first.
@@ -35,7 +35,7 @@ struct PinnedField: Sendable {
     /// - Parameter since: the key had its previous value from then on. nil: that is not known.
     mutating func add(_ event: ReceivedEvent, since: Moment? = nil) {
         if samples.isEmpty, let previous = event.previousValue {
-            add(previous, at: min(since ?? event.at, event.at.advanced(byMilliseconds: -1_000)))
+            add(previous, at: min(since ?? event.at, event.at.earlier(by: .seconds(1))))
         }
         add(event.isDelete ? nil : event.kv.value, at: event.at)
     }
@@ -53,7 +53,7 @@ struct PinnedField: Sendable {
             }
             sample.isSecret = isSecretHere == true
         }
-        if let last = samples.last, time - last.at < Self.stepMilliseconds {
+        if let last = samples.last, time.since(last.at) < Self.stepLength {
             samples.removeLast()
             sample.at = last.at
             if let old = last.numbers, let new = sample.numbers {
@@ -61,7 +61,7 @@ struct PinnedField: Sendable {
             }
         }
         samples.append(sample)
-        samples.removeFirst(samples.dropFirst().prefix { time - $0.at > Self.spanMilliseconds }.count)
+        samples.removeFirst(samples.dropFirst().prefix { time.since($0.at).milliseconds > Self.spanMilliseconds }.count)
     }
 
     /// The samples that held between two times.

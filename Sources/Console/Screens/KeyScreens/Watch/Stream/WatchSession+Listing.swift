@@ -145,7 +145,7 @@ extension WatchSession {
     /// The ledger answers for so many revisions at a time.
     private static let askedLimit = 512
     /// Enough for three questions.
-    private static let patienceMilliseconds: Int64 = 1_200
+    private static let responseTimeout: TimeSpan = .milliseconds(1_200)
 
     /// Takes the writers that have arrived, and chooses the next ones to ask for.
     /// - Parameter wanted: the lines in sight.
@@ -154,7 +154,7 @@ extension WatchSession {
         let isFiltered = !selection.filter.terms.isEmpty
         for entry in exchange(&asked, with: []) {
             let author = clients.authors[entry.revision]
-            guard author != nil || abs(now - entry.at) >= Self.patienceMilliseconds else {
+            guard author != nil || now.since(entry.at).magnitude >= Self.responseTimeout else {
                 asked.append(entry)
                 continue
             }

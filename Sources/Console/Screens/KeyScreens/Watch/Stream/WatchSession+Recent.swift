@@ -25,11 +25,13 @@ extension WatchSession {
         recent.due = nil
         guard stamp != recent.stamp, !list.isHeld || !selection.folds else { return }
         let intervals = RecentLines.intervalMilliseconds
-        if now < recent.nextAt, recent.nextAt - now <= intervals.flood, stamp.dropFirst() == recent.stamp.dropFirst() {
+        if now < recent.nextAt, recent.nextAt.since(now).milliseconds <= intervals.flood,
+            stamp.dropFirst() == recent.stamp.dropFirst()
+        {
             return recent.due = recent.nextAt
         }
         let isFlood = traffic.rates(at: now).events > 2 * RecentLines.readableRate
-        recent.nextAt = now.advanced(byMilliseconds: isFlood ? intervals.flood : intervals.readable)
+        recent.nextAt = now.later(by: .milliseconds(isFlood ? intervals.flood : intervals.readable))
         recent.stamp = stamp
         let listed = isPreview ? previewRows(rows + recent.numbers.count).count : list.lines.count
         let others = listed - recent.numbers.count

@@ -218,7 +218,7 @@ package struct WatchSession: Sendable {
         var taken = exchange(&families, with: Families())
         var work = 0
         for number in list.lines.reversed() where work < 5_000 {
-            guard let line = log[number], now - line.at < 120_000 || line.note != nil else { break }
+            guard let line = log[number], now.since(line.at) < .minutes(2) || line.note != nil else { break }
             guard !line.isPast else { continue }
             work += line.changes.count
             var hasFolded = false

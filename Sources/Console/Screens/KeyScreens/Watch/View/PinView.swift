@@ -9,7 +9,9 @@ extension WatchScreen {
     func drawPins(_ session: WatchSession, _ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let oldest = session.pins.compactMap(\.samples.first?.at).min() ?? now
-        let seconds = [60, 120].first { now - oldest <= $0 * 1_000 } ?? Int(PinnedField.spanMilliseconds / 1_000)
+        let seconds =
+            [60, 120].first { now.since(oldest).milliseconds <= $0 * 1_000 }
+            ?? Int(PinnedField.spanMilliseconds / 1_000)
         let pins = session.pins.suffix(max(1, rect.content.rows))
         let hidden = session.pins.count - pins.count
         let facts = [

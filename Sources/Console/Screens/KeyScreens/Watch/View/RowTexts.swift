@@ -66,7 +66,7 @@ struct RowTexts: Sendable {
             wanted.append(indexes.prefix(Self.sampleCount).map { line.changes[$0] })
         }
         isWaiting = false
-        if freeAt - now > 10_000 { freeAt = now }
+        if freeAt.since(now) > .seconds(10) { freeAt = now }
         // A fast stream has moved on before the other keys are compared.
         let isFast = !session.list.isHeld && !session.selection.folds && session.traffic.rates(at: now).events > 500
         for change in wanted.flatMap({ $0.prefix(1) }) + wanted.flatMap({ $0.dropFirst().prefix(isFast ? 0 : .max) }) {
@@ -77,7 +77,7 @@ struct RowTexts: Sendable {
                 fresh[id] = ChangeText(change)
                 budgetBytes -= change.valueBytes + 200
                 if isLarge {
-                    freeAt = now.advanced(byMilliseconds: Int64(change.valueBytes / Self.bytesPerMillisecond))
+                    freeAt = now.later(by: .milliseconds(Int64(change.valueBytes / Self.bytesPerMillisecond)))
                 }
             } else {
                 isWaiting = true

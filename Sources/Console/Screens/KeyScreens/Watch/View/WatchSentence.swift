@@ -34,15 +34,15 @@ extension WatchScreen {
             sentence.next = Sentence.Line(tone: .neutral, texts: ["\(cause) \(advice)", cause, advice])
             return sentence
         case .resuming(let since):
-            let age = Format.age(milliseconds: now - since)
+            let age = Format.age(now.since(since))
             return Sentence(.warning, "\(watch) has been interrupted for \(age).", "Interrupted for \(age).")
         case .stopped(let since, let reason, let nextTry):
-            let age = Format.age(milliseconds: now - since)
+            let age = Format.age(now.since(since))
             guard session.revision != nil else {
                 return Sentence(
                     .warning, "\(watch) cannot start: \(reason). x closes it.", "It cannot start: \(reason).")
             }
-            let again = "Again in \(Format.age(milliseconds: nextTry - now))."
+            let again = "Again in \(Format.age(nextTry.since(now)))."
             return Sentence(
                 .warning, "\(watch) has been interrupted for \(age): \(reason). \(again)",
                 "No changes for \(age): \(reason). \(again)", "No changes for \(age). \(again)",
@@ -94,12 +94,12 @@ extension WatchScreen {
         let lines = session.list.lines.suffix(8).compactMap { session.log[$0] }
         guard session.selection.folds, !session.busy.panel.rows.isEmpty,
             let line = lines.last(where: { $0.note == nil || $0.note?.burst != nil }),
-            !line.isPast, line.writtenBy == nil, line.note?.burst?.isLate != true, now - line.at < 60_000
+            !line.isPast, line.writtenBy == nil, line.note?.burst?.isLate != true, now.since(line.at) < .minutes(1)
         else { return [] }
         if let burst = line.note?.burst {
             let name = Format.fitted(key: Format.text(burst.name), 40)
             return [
-                "\(name): \(burst.text), \(Format.age(milliseconds: now - burst.last)) ago.", "\(name): \(burst.text).",
+                "\(name): \(burst.text), \(Format.age(now.since(burst.last))) ago.", "\(name): \(burst.text).",
             ]
         }
         let indexes = state.texts.listedChanges(of: line, in: session)
@@ -111,7 +111,7 @@ extension WatchScreen {
             indexes.count > 1
             ? (hasExpired ? "\(keys) went with their lease" : "A transaction changed \(keys)")
             : "\(Format.fitted(key: Format.text(change.event.key), 50)) \(change.kind.phrase)"
-        let text = "\(subject) \(Format.age(milliseconds: now - line.at)) ago"
+        let text = "\(subject) \(Format.age(now.since(line.at))) ago"
         return (line.writer.name.map { ["\(text), by \($0)."] } ?? []) + [text + "."]
     }
 

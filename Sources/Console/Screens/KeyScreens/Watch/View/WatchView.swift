@@ -71,9 +71,9 @@ extension WatchScreen {
         case .live:
             session.behindSeconds.map { .text("! \(Format.span(seconds: $0)) behind", .warn) }
                 ?? .text(session.list.isHeld ? "frozen" : "live", .dim)
-        case .resuming(let since): .text("! resuming \(Format.age(milliseconds: now - since))", .warn)
+        case .resuming(let since): .text("! resuming \(Format.age(now.since(since)))", .warn)
         case .stopped(_, let reason, let nextTry):
-            .text("! again in \(Format.age(milliseconds: nextTry - now)): \(reason)", .warn)
+            .text("! again in \(Format.age(nextTry.since(now))): \(reason)", .warn)
         case .failed(let reason): .text("✕ failed: \(reason)", .bad)
         }
     }
