@@ -243,12 +243,13 @@ let console = [
             "PosixDisk", "Replica", "Server", "System", "TLS", "YAML", "ArgumentParser", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
+    module("Console/Tools/Project", ["Crypto", "Model", "Platform", "Serve", "Server", "System", "TLS", "YAML"]),
     module(
         "Console/Playground",
         [
             "Base", "CProcesses", "Client", "Connections", "Crypto", "GRPC", "GatewayJSON", "HTTP", "Ledger", "Model",
             "Monitoring", "Platform", "Processes", "Raft", "Replica", "Serve", "Server", "System", "TLS", "Wire", "YAML",
-            "BoltFile", "LMDBBackend", "MemberLogs", "Store", "DequeModule", "Logging",
+            "BoltFile", "LMDBBackend", "MemberLogs", "Project", "Store", "DequeModule", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOEmbedded", "NIOHTTP1", "NIOPosix",
         ]),
     module(
@@ -304,7 +305,7 @@ let console = [
             "Base", "CProcesses", "Client", "CommandKit", "Connections", "HTTP", "Incidents", "KeyScreens", "Ledger",
             "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Rescue",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI",
-            "MemberLogs", "Widgets", "YAML", "ArgumentParser",
+            "MemberLogs", "Project", "Widgets", "YAML", "ArgumentParser",
         ]),
     module(
         "Console/App",
@@ -421,6 +422,7 @@ let suites = [
         ]),
     tests("ProcfileTests", ["Base", "Procfile", "System"]),
     tests("ProgramTestTests", ["Base", "Faults", "GRPC", "ProgramTest", "Wire"]),
+    tests("ProjectTests", ["Model", "Platform", "Project", "Serve", "System", "TestCertificates"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
     tests(
@@ -429,7 +431,7 @@ let suites = [
             "Auth", "Base", "BoltFile", "LMDBBackend", "Log", "Model", "Platform", "PosixDisk", "Raft", "Replica",
             "Rescue", "Server", "Store", "System",
         ]),
-    tests("ServeTests", ["Base", "Model", "Platform", "Serve", "Server", "System", "TestCertificates"]),
+    tests("ServeTests", ["Base", "Model", "Platform", "Serve", "Server", "System"]),
     tests(
         "ServerTests",
         [

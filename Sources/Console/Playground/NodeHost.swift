@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckConnections
 import QuarterdeckModel
+import QuarterdeckProject
 import QuarterdeckServe
 import QuarterdeckSystem
 import Replica

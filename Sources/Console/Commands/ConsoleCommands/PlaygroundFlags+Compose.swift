@@ -1,7 +1,7 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
-import QuarterdeckServe
+import QuarterdeckProject
 import QuarterdeckSystem
 
 extension PlaygroundFlags {

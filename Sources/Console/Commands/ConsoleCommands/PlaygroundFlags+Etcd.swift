@@ -2,7 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
-import QuarterdeckServe
+import QuarterdeckProject
 import QuarterdeckSession
 import QuarterdeckSystem
 

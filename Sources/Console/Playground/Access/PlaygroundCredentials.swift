@@ -1,7 +1,7 @@
 import Base
 import QuarterdeckCrypto
 import QuarterdeckPlatform
-import QuarterdeckServe
+import QuarterdeckProject
 import QuarterdeckSystem
 import QuarterdeckTLS
 

@@ -1,6 +1,6 @@
 import NIOCore
 import QuarterdeckCrypto
-import QuarterdeckServe
+import QuarterdeckProject
 import QuarterdeckTLS
 
 /// TLS of a playground's client ports, with its own certificates and those of the project.

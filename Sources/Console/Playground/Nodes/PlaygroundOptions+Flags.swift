@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckProject
 import QuarterdeckServe
 import QuarterdeckSystem
 import QuarterdeckTLS

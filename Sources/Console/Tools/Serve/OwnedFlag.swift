@@ -1,10 +1,10 @@
 /// The kinds of etcd's flags that a playground must set itself.
-enum OwnedFlag {
+package enum OwnedFlag {
     case members, directory, address, log, tls, failover, other
 
     /// nil: the user may set it.
     /// - Parameter name: the first name of a row of `ServeFlags`.
-    init?(_ name: String) {
+    package init?(_ name: String) {
         switch name {
         case "name", "initial-cluster", "initial-cluster-state", "initial-cluster-token": self = .members
         case _ where name.hasPrefix("discovery"): self = .members
@@ -21,7 +21,7 @@ enum OwnedFlag {
         }
     }
 
-    var advice: String {
+    package var advice: String {
         switch self {
         case .members: "it has --nodes"
         case .directory: "it has its own --data-dir"

@@ -68,7 +68,7 @@ package struct ServeCommand: ParsableCommand {
 
     /// Whether the variables have a password for root, which only a playground can use.
     package static func hasRootPassword(in environment: [String: String]) -> Bool {
-        GivenSettings.passwordVariables.contains { environment[$0]?.isEmpty == false }
+        ServeFlags.passwordVariables.contains { environment[$0]?.isEmpty == false }
     }
 
     /// nil: help or version is wanted.

@@ -5,15 +5,15 @@ import QuarterdeckSystem
 import QuarterdeckYAML
 
 /// `--config-file`: etcd's YAML or JSON, read into the rows of `ServeFlags`.
-struct ServeConfigFile {
+package struct ServeConfigFile {
     /// By the row's first name. An entry without a value is left out.
-    private(set) var values: [String: String] = [:]
+    package private(set) var values: [String: String] = [:]
     /// The exact items of the rows with names. An item may contain a comma.
     private(set) var names: [String: [String]] = [:]
     /// The line of each value.
-    private(set) var lines: [String: Int] = [:]
+    package private(set) var lines: [String: Int] = [:]
     /// The entries that no row has. In a strict reading, none of them concerns security.
-    private(set) var unknown: [String] = []
+    package private(set) var unknown: [String] = []
     private let path: String
     private let isStrict: Bool
     /// The entry that set each row.
@@ -45,7 +45,7 @@ struct ServeConfigFile {
 
     /// - Parameter isStrict: false for a playground, which checks only the values that it uses. Like etcd, it then
     ///   ignores a misspelt guard.
-    init(yaml text: String, path: String, isStrict: Bool = true) throws(CommandFailure) {
+    package init(yaml text: String, path: String, isStrict: Bool = true) throws(CommandFailure) {
         self.path = path
         self.isStrict = isStrict
         let root: YAMLNode?
@@ -55,14 +55,14 @@ struct ServeConfigFile {
         try read(settings, below: "")
     }
 
-    static func text(of path: String) throws(CommandFailure) -> String {
+    package static func text(of path: String) throws(CommandFailure) -> String {
         let text: String?
         do { text = try TextFile.read(path) } catch { throw failure(path, "\(error)") }
         guard let text else { throw failure(path, "cannot be read: there is no such file") }
         return text
     }
 
-    static func failure(_ path: String, _ what: String) -> CommandFailure {
+    package static func failure(_ path: String, _ what: String) -> CommandFailure {
         CommandFailure(description: "--config-file \(path): \(what)", status: 1)
     }
 

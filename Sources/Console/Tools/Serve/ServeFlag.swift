@@ -5,8 +5,8 @@ import Server
 
 /// One setting of `serve`: as a flag, as an `ETCD_` variable and as a key of `--config-file`. The rows of `ServeFlags` are all there are; reading,
 /// checking and the help go by them alone.
-struct ServeFlag: Sendable {
-    enum Form: Sendable {
+package struct ServeFlag: Sendable {
+    package enum Form: Sendable {
         case text
         /// Paths, names or addresses with commas between.
         case list
@@ -27,7 +27,7 @@ struct ServeFlag: Sendable {
     }
 
     /// What becomes of it here.
-    enum Standing: Sendable {
+    package enum Standing: Sendable {
         case works
         /// Understood, checked, and told in the log to do nothing.
         case idle(because: String)
@@ -36,7 +36,7 @@ struct ServeFlag: Sendable {
     }
 
     /// Where a setting can be given.
-    enum Source: Sendable {
+    package enum Source: Sendable {
         /// As a flag, as its variable, and in a file.
         case anywhere
         /// Only in a file. Its name is the entry's path.
@@ -45,21 +45,21 @@ struct ServeFlag: Sendable {
         case variable
     }
 
-    let name: String
-    let form: Form
+    package let name: String
+    package let form: Form
     /// As somebody would write it; what counts when it is not given.
-    let standard: String
+    package let standard: String
     let help: String
-    let standing: Standing
+    package let standing: Standing
     /// etcd 3.6 has dropped many an `experimental-`.
     let otherNames: [String]
     /// In no help.
-    let isHidden: Bool
-    private(set) var source = Source.anywhere
+    package let isHidden: Bool
+    package private(set) var source = Source.anywhere
     /// Its paths in the sections of a file, with dots.
     private(set) var entries: [String] = []
     /// It restricts access, so it is honoured or refused, and never ignored.
-    private(set) var isGuard = false
+    package private(set) var isGuard = false
     /// Puts its value into the node's configuration; nil where `ServeOptions` makes something of it together with others.
     var store: (@Sendable (_ settings: ServeSettings, _ node: inout NodeConfiguration) -> Void)?
 
@@ -112,10 +112,10 @@ struct ServeFlag: Sendable {
     /// Its name in messages.
     var label: String { source == .anywhere ? "--" + name : name }
 
-    static func variable(_ name: String) -> String { "ETCD_" + name.uppercased().replacing("-", with: "_") }
+    package static func variable(_ name: String) -> String { "ETCD_" + name.uppercased().replacing("-", with: "_") }
 
-    var works: Bool { if case .works = standing { true } else { false } }
-    var isTruth: Bool { if case .truth = form { true } else { false } }
+    package var works: Bool { if case .works = standing { true } else { false } }
+    package var isTruth: Bool { if case .truth = form { true } else { false } }
     var isTime: Bool { if case .time = form { true } else { false } }
     var isNames: Bool { if case .names = form { true } else { false } }
     var mayBeEmpty: Bool {
@@ -126,7 +126,7 @@ struct ServeFlag: Sendable {
     }
 
     /// What is wrong with a value that is not empty; nil: nothing. URLs are left to who makes something of them.
-    func objection(to text: String) -> String? {
+    package func objection(to text: String) -> String? {
         switch form {
         case .text, .list, .names, .urls, .anything: return nil
         case .truth: return ServeFlag.truth(text) == nil ? "expected true or false" : nil
@@ -143,14 +143,14 @@ struct ServeFlag: Sendable {
     }
 
     /// Why a value of the right form cannot be honoured.
-    func refusal(of value: String) -> String? {
+    package func refusal(of value: String) -> String? {
         guard case .absent(let harmless, let reason) = standing else { return nil }
         let text = isTruth ? "\(ServeFlag.truth(value) == true)" : value.lowercased()
         return harmless.contains(text) ? nil : reason
     }
 
     /// Go's integer literals.
-    static func number(_ text: String) -> Int? {
+    package static func number(_ text: String) -> Int? {
         var digits = text[...]
         var sign = ""
         if let first = digits.first, first == "-" || first == "+" {
@@ -167,7 +167,7 @@ struct ServeFlag: Sendable {
         return nil
     }
 
-    static func truth(_ text: String) -> Bool? {
+    package static func truth(_ text: String) -> Bool? {
         switch text {
         case "true", "1", "t", "T", "TRUE", "True": true
         case "false", "0", "f", "F", "FALSE", "False": false
@@ -183,7 +183,7 @@ struct ServeFlagGroup: Sendable {
 }
 
 /// The whole table, in the order of the help.
-enum ServeFlags {
+package enum ServeFlags {
     static let groups: [ServeFlagGroup] = [member, limits, cluster, security, auth, http, monitoring, logging, tracing, old, ignored,
                                             experimental, unsafe, own]
 
@@ -192,9 +192,9 @@ enum ServeFlags {
     static let all = (groups + otherGroups).flatMap(\.flags)
 
     /// By every name that a row has.
-    static let byName = index { [$0.name] + $0.otherNames }
+    package static let byName = index { [$0.name] + $0.otherNames }
 
-    static let byVariable = index { flag in
+    package static let byVariable = index { flag in
         switch flag.source {
         case .anywhere: flag.isHidden ? [] : ([flag.name] + flag.otherNames).map(ServeFlag.variable)
         case .variable: [flag.name]
@@ -215,7 +215,7 @@ enum ServeFlags {
     }
 
     /// - Precondition: there is one.
-    static func flag(_ name: String) -> ServeFlag {
+    package static func flag(_ name: String) -> ServeFlag {
         guard let flag = byName[name] else { preconditionFailure("no row of ServeFlags is called \(name)") }
         return flag
     }

@@ -1,4 +1,6 @@
 extension ServeFlags {
+    package static let passwordVariables: [String] = ["ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"]
+
     /// The variables that the scripts of Bitnami's image read. etcd's own images have only etcd's variables.
     static let images = ServeFlagGroup(
         title: "Variables of Bitnami's image",
@@ -29,7 +31,7 @@ extension ServeFlags {
 
     /// Whether a refused row may stand for a guard: one of Go's own fields, or a variable that Bitnami's scripts would
     /// read from a file.
-    static func mayHideGuard(_ flag: ServeFlag) -> Bool {
+    package static func mayHideGuard(_ flag: ServeFlag) -> Bool {
         if case .anything = flag.form { return true }
         guard flag.name.hasSuffix("_FILE"), let plain = byVariable[String(flag.name.dropLast("_FILE".count))]
         else { return false }
@@ -37,7 +39,7 @@ extension ServeFlags {
     }
 
     /// The row of a variable, also of two forms that Bitnami's scripts derive from other names.
-    static func row(ofVariable name: String) -> ServeFlag? {
+    package static func row(ofVariable name: String) -> ServeFlag? {
         if let flag = byVariable[name] { return flag }
         let reason: String
         if name.hasSuffix("_FILE"), let plain = byVariable[String(name.dropLast("_FILE".count))] {

@@ -1,5 +1,5 @@
 extension ServeFlags {
-    static let clientSection = "client-transport-security."
+    package static let clientSection = "client-transport-security."
     static let peerSection = "peer-transport-security."
 
     // `ClientTLSInfo` and `PeerTLSInfo` are Go's names of fields without a tag. etcd's decoder fills them, and they are

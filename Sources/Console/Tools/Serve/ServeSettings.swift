@@ -3,7 +3,7 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// What `serve` was told, from wherever: each value belongs to a row of `ServeFlags` and has its form.
-struct ServeSettings: Sendable {
+package struct ServeSettings: Sendable {
     /// By the row's first name; never empty.
     private(set) var given: [String: String] = [:]
     /// The items of rows with names, where `given` cannot express them: an empty name, or one with a comma.
@@ -12,6 +12,8 @@ struct ServeSettings: Sendable {
     private(set) var file: String?
     /// For the log: what is ignored and why.
     private(set) var warnings: [String] = []
+
+    package init() {}
 
     // MARK: Reading
 
@@ -50,7 +52,7 @@ struct ServeSettings: Sendable {
 
     /// As Go's package reads: one dash or two, a value behind `=` or in the next word; of what is said twice the last counts.
     /// - Returns: nil when help or version is wanted.
-    func parse(_ words: [String]) throws(CommandFailure) -> [String: String]? {
+    package func parse(_ words: [String]) throws(CommandFailure) -> [String: String]? {
         func wrong(_ line: String) -> CommandFailure { CommandFailure(description: line + "  (serve --help lists the flags)", status: 64) }
         var flags: [String: String] = [:]
         var rest = words[...]

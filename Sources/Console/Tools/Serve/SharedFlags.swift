@@ -41,14 +41,9 @@ package struct SharedFlags: Hashable, Sendable {
     /// By the first name of each flag, without dashes. Numbers are decimal.
     package var values: [String: String]
     /// The flags that come from the environment, and so apply only to this start.
-    var temporaryNames: Set<String> = []
+    package var temporaryNames: Set<String> = []
 
     package init(_ values: [String: String] = [:]) { self.values = values }
-
-    /// Without the flags of the proxy, and without the project's certificates.
-    package var forNodes: [String: String] {
-        values.filter { !Self.proxyNames.contains($0.key) && !ProjectCertificates.names.contains($0.key) }
-    }
 
     package var arguments: [String] { values.map { "--\($0.key)=\($0.value)" }.sorted() }
 

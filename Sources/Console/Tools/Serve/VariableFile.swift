@@ -2,16 +2,18 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// A file of `ETCD_…=` lines: `/etc/default/etcd`, a compose file's `env_file`, or the lines below its `environment`.
-enum VariableFile {
+package enum VariableFile {
     /// The units of Debian and of many guides put these variables on etcd's command line.
-    static let flagVariables: [String] = ["DAEMON_ARGS", "ETCD_OPTS", "ETCD_ARGS", "ETCD_OPTIONS", "ETCD_EXTRA_ARGS"]
+    package static let flagVariables: [String] = [
+        "DAEMON_ARGS", "ETCD_OPTS", "ETCD_ARGS", "ETCD_OPTIONS", "ETCD_EXTRA_ARGS",
+    ]
 
-    static func isAboutEtcd(_ name: String) -> Bool {
+    package static func isAboutEtcd(_ name: String) -> Bool {
         name.hasPrefix("ETCD_") || ServeFlags.byVariable[name] != nil || flagVariables.contains(name)
     }
 
     /// Whether the text sets one of etcd's variables, and none of the entries of etcd's YAML.
-    static func matches(_ text: String) -> Bool {
+    package static func matches(_ text: String) -> Bool {
         guard YAMLFile.names(text).top.allSatisfy({ ServeFlags.byEntry[$0] == nil }) else { return false }
         return lines(of: text).contains { line in
             let assignment: String = line.trimmed.trimmingPrefix("export ").trimmed
@@ -29,7 +31,7 @@ enum VariableFile {
     }
 
     /// - Parameter environment: the values of `$NAME` that the file does not set.
-    static func read(_ text: String, environment: [String: String]) throws(TextFile.Fault) -> EnvironmentFile {
+    package static func read(_ text: String, environment: [String: String]) throws(TextFile.Fault) -> EnvironmentFile {
         let lines: [String] = lines(of: text)
         let file = try EnvironmentFile(
             lines.joined(separator: "\n"), outside: environment, isLenient: true, isKnown: isAboutEtcd)

@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// The part of a project's settings that a playground uses. It leaves out the settings that it controls itself and
@@ -44,7 +45,7 @@ package struct PlaygroundSettings: Sendable {
         for (name, setting) in given.settings.sorted(by: { $0.key < $1.key }) {
             try Self.refuseWrongForm(setting)
             if self.usesTLS, ProjectCertificates.names.contains(name) { continue }
-            if !GivenSettings.passwordVariables.contains(name) { try take(setting) }
+            if !ServeFlags.passwordVariables.contains(name) { try take(setting) }
         }
         if self.usesTLS { take(try ProjectCertificates(given.settings)) }
         for label in given.unknown { leaveOut(label, Omission.unknownReason) }
@@ -239,5 +240,12 @@ package struct PlaygroundSettings: Sendable {
             guard let key = ["pub-key=", "priv-key="].first(where: { part.hasPrefix($0) }) else { return String(part) }
             return key + URL(fileURLWithPath: String(part.dropFirst(key.count))).path
         }.joined(separator: ",")
+    }
+}
+
+extension SharedFlags {
+    /// Without the flags of the proxy, and without the project's certificates.
+    package var forNodes: [String: String] {
+        values.filter { !Self.proxyNames.contains($0.key) && !ProjectCertificates.names.contains($0.key) }
     }
 }

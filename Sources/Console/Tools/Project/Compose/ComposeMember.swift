@@ -1,4 +1,5 @@
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// A service of a compose file that is an etcd server, with its settings. Their paths are those of this machine.

@@ -1,6 +1,7 @@
 import QuarterdeckCrypto
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 import QuarterdeckTLS
 import Server

@@ -3,6 +3,7 @@ import QuarterdeckModel
 import QuarterdeckSystem
 import Testing
 
+@testable import QuarterdeckProject
 @testable import QuarterdeckServe
 
 @Suite struct PlaygroundSettingsTests {

@@ -2,7 +2,7 @@ import Foundation
 import QuarterdeckTestCertificates
 import Testing
 
-@testable import QuarterdeckServe
+@testable import QuarterdeckProject
 
 @Suite struct ProjectCertificatesTests {
     private let folder: ProjectFolder

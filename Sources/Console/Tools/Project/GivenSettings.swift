@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// etcd's settings as a project has them, before a playground chooses among them (`PlaygroundSettings`).

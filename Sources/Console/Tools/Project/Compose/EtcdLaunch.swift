@@ -1,4 +1,5 @@
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// How a service starts an etcd server: its flags and variables, behind any shells and wrappers.

@@ -3,7 +3,7 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Testing
 
-@testable import QuarterdeckServe
+@testable import QuarterdeckProject
 
 /// A temporary folder with a project's files, and a playground's reading of them.
 final class ProjectFolder {

@@ -3,7 +3,7 @@ import QuarterdeckPlatform
 import QuarterdeckTestCertificates
 import Testing
 
-@testable import QuarterdeckServe
+@testable import QuarterdeckProject
 
 /// `Tests/Campaigns/compose` compares the reading of generated files with that of Compose itself.
 @Suite struct ComposeTests {

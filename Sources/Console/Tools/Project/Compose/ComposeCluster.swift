@@ -1,5 +1,6 @@
 import QuarterdeckModel
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 /// The etcd cluster of a compose file. A file with several clusters gives one of them.

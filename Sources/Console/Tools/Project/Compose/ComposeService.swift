@@ -1,4 +1,5 @@
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 import QuarterdeckYAML
 

@@ -1,9 +1,9 @@
 import QuarterdeckPlatform
+import QuarterdeckServe
 import QuarterdeckSystem
 
 // The settings that ask for TLS or a login. A playground turns on its own in their place.
 extension GivenSettings {
-    static let passwordVariables: [String] = ["ETCD_ROOT_PASSWORD", "ETCD_ROOT_PASSWORD_FILE"]
     private static let clientTLS: [String] = [
         "client-cert-auth", "auto-tls", "client-cert-allowed-hostname", ServeFlags.clientSection + "allowed-cn",
         "cert-file", "trusted-ca-file", "client-crl-file",
@@ -34,7 +34,7 @@ extension GivenSettings {
 
     /// Root's password, as Bitnami's image takes it. nil: none is given.
     func rootPassword() throws(CommandFailure) -> Setting? {
-        let given: [Setting] = Self.passwordVariables.compactMap { settings[$0] }
+        let given: [Setting] = ServeFlags.passwordVariables.compactMap { settings[$0] }
         guard var setting = given.first else { return nil }
         guard given.count == 1 else { throw setting.refusal(" and \(given[1].label) are both set: remove one") }
         try setting.requireComplete()
