@@ -191,6 +191,7 @@ let console = [
         "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
+    module("Console/Support/Launch", ["Platform", "System"]),
     module("Console/Widgets", ["Base", "Model", "Algorithms"]),
     module("Console/Screens/ScreenKit", ["Base", "Ledger", "Model", "Monitoring", "Values", "Widgets", "Algorithms"]),
     module(
@@ -240,10 +241,12 @@ let console = [
         "Console/Tools/Serve",
         [
             "Base", "CProcesses", "CResolver", "Client", "Connections", "Crypto", "HTTP", "Ledger", "Model", "Platform",
-            "PosixDisk", "Replica", "Server", "System", "TLS", "YAML", "ArgumentParser", "Logging",
+            "Launch", "PosixDisk", "Replica", "Server", "System", "TLS", "YAML", "ArgumentParser", "Logging",
             "NIOConcurrencyHelpers", "NIOCore", "NIOPosix",
         ]),
-    module("Console/Tools/Project", ["Crypto", "Model", "Platform", "Serve", "Server", "System", "TLS", "YAML"]),
+    module(
+        "Console/Tools/Project",
+        ["Crypto", "Launch", "Model", "Platform", "Serve", "Server", "System", "TLS", "YAML"]),
     module(
         "Console/Playground",
         [
@@ -297,7 +300,7 @@ let console = [
         [
             "Apply", "Backup", "Base", "CProcesses", "Client", "CommandKit", "Connections", "Ctl", "Exporter", "HTTP",
             "Model", "Platform", "Playground", "Processes", "Procfile", "Replica", "Rescue", "Serve", "Server",
-            "System", "Transfer", "ArgumentParser",
+            "Launch", "System", "Transfer", "ArgumentParser",
         ]),
     module(
         "Console/Commands/ConsoleCommands",
@@ -305,7 +308,7 @@ let console = [
             "Base", "CProcesses", "Client", "CommandKit", "Connections", "HTTP", "Incidents", "KeyScreens", "Ledger",
             "Model", "Monitoring", "Platform", "Playground", "Processes", "Procfile", "ProgramTest", "Rescue",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "Terminal", "Transfer", "Tunnels", "UI",
-            "MemberLogs", "Project", "Widgets", "YAML", "ArgumentParser",
+            "Launch", "MemberLogs", "Project", "Widgets", "YAML", "ArgumentParser",
         ]),
     module(
         "Console/App",
@@ -420,7 +423,7 @@ let suites = [
             "Base", "ClusterScreens", "Connections", "MemberLogs", "Model", "Playground", "Server", "Session", "System", "Terminal",
             "TestTime", "UI", "Logging",
         ]),
-    tests("ProcfileTests", ["Base", "Procfile", "System"]),
+    tests("ProcfileTests", ["Base", "Launch", "Procfile", "System"]),
     tests("ProgramTestTests", ["Base", "Faults", "GRPC", "ProgramTest", "Wire"]),
     tests("ProjectTests", ["Model", "Platform", "Project", "Serve", "System", "TestCertificates"]),
     tests("RaftTests", ["Base", "Raft"]),

@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckLaunch
 import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization

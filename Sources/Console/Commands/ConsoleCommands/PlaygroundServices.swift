@@ -1,5 +1,6 @@
 import QuarterdeckCommandKit
 import QuarterdeckConnections
+import QuarterdeckLaunch
 import QuarterdeckMemberLogs
 import QuarterdeckModel
 import QuarterdeckPlatform

@@ -1,5 +1,6 @@
 import ArgumentParser
 import QuarterdeckCommandKit
+import QuarterdeckLaunch
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcfile

@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckServe

@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 

@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckSystem
 
 /// Replaces the variables in a text, as Compose does: `$NAME`, `${NAME}`, `$$`, and `${NAME:-other}` with `-`, `+` or

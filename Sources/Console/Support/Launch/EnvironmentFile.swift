@@ -1,4 +1,5 @@
 import QuarterdeckPlatform
+import QuarterdeckSystem
 
 /// Variables in a `.env` file, as goreman reads it: `NAME=value`, with `export` before it or not, and comments. In double quotes `\n` and the like mean
 /// what they do elsewhere; there and without quotes `$NAME` stands for a value; single quotes leave all as it is. Quoted values may have several lines.

@@ -1,3 +1,5 @@
+import QuarterdeckSystem
+
 /// Limits the text that variables may stand for. Each line of `A=$A$A` doubles it.
 package final class ExpansionBudget {
     private static let limitBytes: Int = 4 << 20
