@@ -199,7 +199,7 @@ let console = [
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     module(
         "Console/Support/Tunnels",
-        ["Base", "CProcesses", "Client", "Platform", "Processes", "System", "YAML", "NIOCore"]),
+        ["Base", "CProcesses", "Client", "Launch", "Platform", "Processes", "System", "YAML", "NIOCore"]),
     module("Console/Support/Values", ["Base", "Crypto", "GRPC", "Kubernetes", "Ledger", "Model", "Platform", "YAML"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
     module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System", "YAML"]),
@@ -415,6 +415,7 @@ let suites = [
         ]),
     tests("KubernetesTests", ["Base", "Kubernetes", "Model"], exclude: ["Fixtures"]),
     tests("LMDBBackendTests", ["Base", "LMDBBackend", "Store"]),
+    tests("LaunchTests", ["Launch", "System"]),
     tests("LedgerTests", ["Base", "Ledger", "TestLedger", "Wire"]),
     tests("LogTests", ["Base", "Log", "PosixDisk", "Raft"]),
     tests(
@@ -425,7 +426,7 @@ let suites = [
         ]),
     tests("ProcfileTests", ["Base", "Launch", "Procfile", "System"]),
     tests("ProgramTestTests", ["Base", "Faults", "GRPC", "ProgramTest", "Wire"]),
-    tests("ProjectTests", ["Model", "Platform", "Project", "Serve", "System", "TestCertificates"]),
+    tests("ProjectTests", ["Base", "Model", "Platform", "Project", "Serve", "System", "TestCertificates", "Tunnels"]),
     tests("RaftTests", ["Base", "Raft"]),
     tests("ReplicaTests", ["Auth", "Base", "Log", "Raft", "Replica", "Store"]),
     tests(

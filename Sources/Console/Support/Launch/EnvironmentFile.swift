@@ -1,57 +1,83 @@
 import QuarterdeckPlatform
 import QuarterdeckSystem
 
-/// Variables in a `.env` file, as goreman reads it: `NAME=value`, with `export` before it or not, and comments. In double quotes `\n` and the like mean
-/// what they do elsewhere; there and without quotes `$NAME` stands for a value; single quotes leave all as it is. Quoted values may have several lines.
-/// A comment has a blank before it, and a `$` that begins no known name stays: `#ff8800` and `s3cr$et` are values.
-package struct EnvironmentFile: Hashable, Sendable {
+/// A file of `NAME=value` lines, with or without `export`, and comments. The last line for a name wins.
+package struct EnvironmentFile {
+    package enum Dialect {
+        /// `.env` as goreman reads it. Quoted values may have several lines, and single quotes keep all text. A comment
+        /// has a blank before it, so `#ff8800` is a value. After `export`, a line may set several variables.
+        case dotenv
+        /// `.env` or an `env_file` as Compose reads it. A name without a value passes on an outer variable.
+        case compose
+        /// Compose's `format: raw`: quotes and `$` are text.
+        case raw
+        /// systemd's `EnvironmentFile`: `$` is text, and other lines are skipped. No text is refused.
+        case systemd
+        /// A file for systemd, a shell or Compose: the lines of `systemd` with the values of `dotenv`.
+        case mixed
+
+        fileprivate var isCompose: Bool { self == .compose || self == .raw }
+        fileprivate var skipsLines: Bool { self == .systemd || self == .mixed }
+    }
+
     package private(set) var variables: [String: String] = [:]
     /// Values that may not be what the person means.
     package private(set) var remarks: [TextFile.Fault] = []
     /// The line of each variable's last assignment.
     package private(set) var lines: [String: Int] = [:]
-    /// The variables whose values refer to a variable that is not set.
-    package private(set) var incomplete: Set<String> = []
-    /// The lines without an assignment. Only with `isLenient`.
+    /// For each variable, the variables in its value that are not set.
+    package private(set) var unset: [String: [String]] = [:]
+    /// The lines without an assignment, in a dialect that skips them.
     package private(set) var skippedLines: [Int] = []
 
-    /// - Parameter outside: what `$NAME` stands for where the file does not say it.
-    /// - Parameter isLenient: skips other lines, as systemd does, and reads `${NAME:-default}`, as Compose does.
-    /// - Parameter isKnown: whether a `NAME=` in an unquoted value begins a variable. After `export`, any does.
+    /// - Parameters:
+    ///   - outside: the values of `$NAME` that the file does not set. In Compose's dialect they take precedence.
+    ///   - earlier: the variables of earlier files. All others take precedence.
+    ///   - isKnown: whether a `NAME=` in an unquoted value begins a variable. After `export`, any does.
     package init(
-        _ text: String, outside: [String: String] = [:], isLenient: Bool = false,
-        isKnown: @escaping (String) -> Bool = { _ in false }
+        _ text: String, _ dialect: Dialect = .dotenv, outside: [String: String] = [:], earlier: [String: String] = [:],
+        budget: ExpansionBudget = ExpansionBudget(), isKnown: @escaping (String) -> Bool = { _ in false }
     ) throws(TextFile.Fault) {
-        var reader = Reader(rest: Substring(text), isLenient: isLenient, isKnown: isKnown)
-        let budget = ExpansionBudget()
+        let whole: String = dialect.skipsLines ? Self.joinedLines(of: text).joined(separator: "\n") : text
+        var reader = Reader(rest: whole[...], dialect: dialect, isKnown: isKnown)
         while let name = try reader.name() {
-            let line = reader.line
-            var unset: [String] = []
-            let value = try reader.value { [variables] word, hasDefault in
-                let value = variables[word] ?? outside[word]
-                if value == nil, !hasDefault { unset.append(word) }
-                return value.map(budget.spend)
-            }
+            let line: Int = reader.line
+            var missing: [String] = []
+            let value: String?
+            do {
+                var known = Variables(dialect.isCompose ? .compose : .dotenv, budget: budget) { [variables] word in
+                    (dialect.isCompose ? outside[word] : nil) ?? variables[word] ?? outside[word] ?? earlier[word]
+                }
+                known.noteUnset = { missing.append($0) }
+                value = try reader.value(&known) ?? outside[name]
+            } catch { throw TextFile.Fault(error.reason, line: error.line ?? line) }
             try budget.check(line: line)
+            guard let value else { continue }
             variables[name] = value
             lines[name] = line
+            unset[name] = missing.isEmpty ? nil : missing
             if let inner = reader.swallowedName.take() {
-                let remedy = "put it on a line of its own, or put quotes around the value"
+                let remedy: String = "put it on a line of its own, or put quotes around the value"
                 remarks.append(TextFile.Fault("\(inner)= is a part of the value of \(name): \(remedy)", line: line))
             }
-            if unset.allSatisfy(Reader.isText) { incomplete.remove(name) } else { incomplete.insert(name) }
             // A password may have such a part.
-            for word in unset where !Reader.isText(word) {
-                let remedy = "to keep the text, write \\$\(word), or put single quotes around the value"
-                remarks.append(TextFile.Fault("$\(word) is not set, so \(name) has nothing in its place: \(remedy)", line: line))
+            for word in missing {
+                let remedy: String = "to keep the text, write \\$\(word), or put single quotes around the value"
+                remarks.append(
+                    TextFile.Fault("$\(word) is not set, so \(name) has nothing in its place: \(remedy)", line: line))
             }
         }
         skippedLines = reader.skippedLines
     }
 
-    /// The variables of all these files, under those that are there already. One that is missing counts only where it was asked for.
+    /// The variables of a file for systemd.
+    package static func systemdVariables(in text: String) -> [String: String] {
+        (try? EnvironmentFile(text, .systemd))?.variables ?? [:]
+    }
+
+    /// The variables of these `.env` files, under those of the environment.
     /// - Parameter remark: gets each remark about a file, with the file's name.
-    /// - Throws: with the file's name; one line.
+    /// - Throws: one line with the file's name.
     package static func merged(
         _ paths: [String], isOptional: Bool, under environment: [String: String], remark: (String) -> Void = { _ in }
     ) throws(CommandFailure) -> [String: String] {
@@ -70,174 +96,157 @@ package struct EnvironmentFile: Hashable, Sendable {
         return result
     }
 
-    private struct Reader {
-        /// The value of a variable. nil: it is not set.
-        typealias Lookup = (_ name: String, _ hasDefault: Bool) -> String?
-
-        var rest: Substring
-        let isLenient: Bool
-        let isKnown: (String) -> Bool
-        var line = 1
-        var skippedLines: [Int] = []
-        /// The last line that began with `export`.
-        var exportLine = 0
-        /// A name in capitals that the last value has, with `=` behind it.
-        var swallowedName: String?
-
-        private func fault(_ reason: String) -> TextFile.Fault { TextFile.Fault(reason, line: line) }
-
-        /// Whether a name that no variable has is a part of the text: names of variables are written in capitals.
-        static func isText(_ name: String) -> Bool { name.contains(where: \.isLowercase) }
-
-        private mutating func next() -> Character? {
-            guard let character = rest.popFirst() else { return nil }
-            if character == "\n" { line += 1 }
-            return character
+    /// The lines without systemd's comments and continuations, and without the dashes of a list. Their numbers stay.
+    package static func joinedLines(of text: String) -> [String] {
+        var lines: [String] = []
+        var continued: Int?
+        for raw in text.split(omittingEmptySubsequences: false, whereSeparator: { $0 == "\n" || $0 == "\r\n" }) {
+            let content: String = raw.trimmed(of: "\u{FEFF}").trimmed
+            let index: Int = continued ?? lines.count
+            lines.append("")
+            if content.hasPrefix(";") || content.hasPrefix("#") { continue }
+            let part: String = continued == nil && content.hasPrefix("- ") ? item(content) : content
+            continued = part.hasSuffix("\\") ? index : nil
+            lines[index] += continued == nil ? part : String(part.dropLast())
         }
+        return lines
+    }
 
-        private mutating func skipLine() { while let character = next(), character != "\n" {} }
+    /// `- "NAME=value"` becomes `NAME="value"`.
+    private static func item(_ line: String) -> String {
+        let text: String = line.dropFirst(2).trimmed
+        guard let quote = text.first, quote == "\"" || quote == "'", let sign = text.firstIndex(of: "=")
+        else { return text }
+        return String(text[...sign].dropFirst()) + String(quote) + String(text[sign...].dropFirst())
+    }
+}
 
-        /// The next variable's, up to the sign behind it; nil at the end.
-        mutating func name() throws(TextFile.Fault) -> String? {
-            while true {
-                do { return try nextName() } catch {
-                    guard isLenient else { throw error }
-                    skippedLines.append(line)
-                    skipLine()
-                }
+private struct Reader {
+    private static let escapes: [Character: String] = ["n": "\n", "r": "\r", "t": "\t"]
+    private static let composeEscapes: [Character: String] = [
+        "a": "\u{7}", "b": "\u{8}", "f": "\u{c}", "v": "\u{b}", "\\": "\\", "$": "$", "\"": "\"",
+    ]
+
+    var rest: Substring
+    let dialect: EnvironmentFile.Dialect
+    let isKnown: (String) -> Bool
+    var line: Int = 1
+    var skippedLines: [Int] = []
+    /// The last line that began with `export`.
+    var exportLine: Int = 0
+    /// A name in capitals that the last value has, with `=` behind it.
+    var swallowedName: String?
+
+    private var restOfLine: Substring { rest.prefix { $0 != "\n" } }
+
+    @discardableResult private mutating func take(_ text: Substring) -> Substring {
+        line += rest[..<text.endIndex].count { $0 == "\n" }
+        rest = rest[text.endIndex...]
+        return text
+    }
+
+    /// Reads up to the sign behind the next name. nil: the file has ended.
+    mutating func name() throws(TextFile.Fault) -> String? {
+        while let first = rest.first {
+            if first == "#" || first.isWhitespace {
+                take(first == "#" ? restOfLine : rest.prefix(1))
+                continue
             }
-        }
-
-        private mutating func nextName() throws(TextFile.Fault) -> String? {
-            while let first = rest.first {
-                if first == "#" { skipLine() } else if first.isWhitespace { _ = next() } else { break }
-            }
-            guard !rest.isEmpty else { return nil }
-            var head = rest.prefix { $0 != "\n" }
-            if head.hasPrefix("export"), head.dropFirst(6).first?.isWhitespace == true {
-                head = head.dropFirst(6)
+            if rest.hasPrefix("export ") || rest.hasPrefix("export\t") {
+                take(rest.prefix("export".count))
                 exportLine = line
             }
-            guard let sign = head.firstIndex(where: { $0 == "=" || $0 == ":" }) else { throw fault("no NAME=value") }
-            let name = head[..<sign].trimmed
-            guard let first = name.first, !first.isNumber, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == ".") }) else {
-                throw fault("\"\(name)\" is no name of a variable")
-            }
-            rest = rest[head.index(after: sign)...]
-            return name
+            let head: Substring = rest.prefix { $0 != "=" && $0 != "\n" && ($0 != ":" || dialect == .systemd) }
+            let hasSign: Bool = rest[head.endIndex...].first ?? "\n" != "\n"
+            guard let reason = objection(to: head.trimmed, hasSign: hasSign) else { return take(head).trimmed }
+            guard dialect.skipsLines else { throw TextFile.Fault(reason, line: line) }
+            skippedLines.append(line)
+            take(restOfLine)
         }
+        return nil
+    }
 
-        mutating func value(_ known: Lookup) throws(TextFile.Fault) -> String {
-            let afterSign = rest.startIndex
-            var isBehindBlank = false
-            while let first = rest.first, first != "\n", first.isWhitespace {
-                _ = next()
-                isBehindBlank = true
-            }
-            let value: String
-            switch rest.first {
-            case "'": value = try quoted("'") { _, _ in nil }
-            case "\"": value = try quoted("\"", known)
-            default:
-                // A comment has a blank before it.
-                let whole = rest.prefix { $0 != "\n" }
-                var end = whole.startIndex
-                while end < whole.endIndex, whole[end] != "#" || !isBehindBlank {
-                    isBehindBlank = whole[end].isWhitespace
-                    end = whole.index(after: end)
-                }
-                let next = nextAssignment(in: rest.base[afterSign..<end])
-                value = expanded(rest.base[afterSign..<(next?.end ?? end)].trimmed, known)
-                rest = rest.base[(next?.start ?? whole.endIndex)...]
-                return value
-            }
-            if let next = nextAssignment(in: rest.prefix { $0 != "\n" }), next.end == rest.startIndex {
-                rest = rest[next.start...]
-                return value
-            }
-            let behind = rest.prefix { $0 != "\n" }.trimmed
-            guard behind.isEmpty || behind.hasPrefix("#") else { throw fault("text behind a quoted value") }
-            skipLine()
-            return value
+    private func objection(to name: String, hasSign: Bool) -> String? {
+        if dialect.isCompose {
+            return name.allSatisfy { $0.isLetter || $0.isNumber || "_.-[]".contains($0) } ? nil : "expected NAME=value"
         }
+        guard hasSign else { return "no NAME=value" }
+        let isName: Bool = name.first?.isNumber == false && name.allSatisfy { Variables.isInName($0) || $0 == "." }
+        return isName ? nil : "\"\(name)\" is no name of a variable"
+    }
 
-        /// Finds a further assignment on the line, as a shell has it: `A=1 B=2` or `A=1; export B=2`.
-        /// - Returns: the end of the value before it, and its own start.
-        private mutating func nextAssignment(in text: Substring) -> (end: String.Index, start: String.Index)? {
-            var quote: Character?
-            for end in text.indices {
-                if text[end] == quote || quote == nil && "'\"".contains(text[end]) {
-                    quote = quote == nil ? text[end] : nil
-                }
-                let next: Substring = text[end...].drop { $0 == ";" || $0.isWhitespace }.trimmingPrefix("&& ")
-                guard quote == nil, next.startIndex > end else { continue }
-                let assignment: Substring = next.trimmingPrefix("export ")
-                let name = String(assignment.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
-                guard name.first?.isNumber == false, assignment.dropFirst(name.count).first == "=" else { continue }
-                // `host=a;port=1` is one value.
-                if text[end..<assignment.startIndex] == ";", !isKnown(name) { continue }
-                if exportLine == line || next.hasPrefix("export ") || isKnown(name) {
-                    return (end: end, start: next.startIndex)
-                }
-                if !Self.isText(name) { swallowedName = swallowedName ?? name }
-            }
-            return nil
+    /// nil: the line has only a name.
+    mutating func value(_ known: inout Variables) throws(TextFile.Fault) -> String? {
+        guard !restOfLine.isEmpty else { return nil }
+        take(rest.prefix(1))
+        if dialect == .raw { return String(take(restOfLine)) }
+        if dialect == .systemd {
+            let text: String = take(restOfLine).trimmed
+            let isQuoted: Bool = text.count > 1 && ["\"", "'"].contains(text.first) && text.first == text.last
+            return isQuoted ? String(text.dropFirst().dropLast()) : text
         }
+        let start: Substring = restOfLine.drop(while: \.isWhitespace)
+        guard let quote = start.first, quote == "'" || quote == "\"" else {
+            if dialect != .compose { known.escape = { $0 == "$" ? "$" : nil } }
+            return try known.expand(unquoted(dialect == .compose ? start : restOfLine))
+        }
+        take(start.prefix(1))
+        let text: Substring = try quoted(by: quote)
+        if quote == "'" { return dialect == .compose ? String(text).replacing("\\'", with: "'") : String(text) }
+        known.escape = { [dialect] in Self.escapes[$0] ?? (dialect == .compose ? Self.composeEscapes[$0] : String($0)) }
+        return try known.expand(text)
+    }
 
-        /// - Parameter known: nil for what stays as it is.
-        private mutating func quoted(_ quote: Character, _ known: Lookup) throws(TextFile.Fault) -> String {
-            let start = line
-            _ = next()
-            var value = ""
-            while let character = next() {
-                if character == quote { return value }
-                guard quote == "\"" else {
-                    value.append(character)
-                    continue
-                }
-                switch character {
-                case "\\":
-                    guard let escaped = next() else { break }
-                    value += ["n": "\n", "r": "\r", "t": "\t"][escaped] ?? String(escaped)
-                case "$": value += variable(known)
-                default: value.append(character)
-                }
-            }
-            throw TextFile.Fault("a quoted value that does not end", line: start)
+    private mutating func unquoted(_ whole: Substring) -> String {
+        let blank: String.Index? = whole.indices.first { index in
+            whole[index...].hasPrefix(" #") || dialect != .compose && whole[index...].hasPrefix("\t#")
         }
+        let text: Substring = whole[..<(blank ?? whole.endIndex)]
+        let next = dialect == .compose ? nil : nextAssignment(in: text)
+        take(whole[..<(next?.start ?? whole.endIndex)])
+        return text[..<(next?.end ?? text.endIndex)].trimmed
+    }
 
-        private func expanded(_ text: String, _ known: Lookup) -> String {
-            var reader = Reader(rest: text[...], isLenient: isLenient, isKnown: isKnown)
-            var value = ""
-            while let character = reader.next() {
-                if character == "\\", reader.rest.first == "$" {
-                    value.append(reader.next()!)
-                } else if character == "$" {
-                    value += reader.variable(known)
-                } else {
-                    value.append(character)
-                }
-            }
-            return value
+    /// Reads the text after an opening quote, and the rest of its line.
+    private mutating func quoted(by quote: Character) throws(TextFile.Fault) -> Substring {
+        var isEscaped: Bool = false
+        let text: Substring = rest.prefix { character in
+            defer { isEscaped = !isEscaped && character == "\\" && (quote == "\"" || dialect == .compose) }
+            return isEscaped || character != quote
         }
+        guard text.endIndex < rest.endIndex else {
+            throw TextFile.Fault("a quoted value that does not end: add the closing quote", line: line)
+        }
+        take(rest[...text.endIndex])
+        guard dialect != .compose else { return text }
+        if let next = nextAssignment(in: restOfLine), next.end == rest.startIndex {
+            take(rest[..<next.start])
+        } else if take(restOfLine).trimmed.first ?? "#" != "#" {
+            throw TextFile.Fault("text behind a quoted value", line: line)
+        }
+        return text
+    }
 
-        /// Behind `$`: `NAME` or `{NAME}`. Anything else is text, and so is a name that no variable has, unless it is written like one: `$UNSET` is empty.
-        private mutating func variable(_ known: Lookup) -> String {
-            let isBraced = rest.first == "{"
-            let name = rest.dropFirst(isBraced ? 1 : 0).prefix { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
-            let behind = rest[name.endIndex...]
-            if isLenient, isBraced, let sign = [":-", "-"].first(where: { behind.hasPrefix($0) }) {
-                let fallback = behind.dropFirst(sign.count).prefix { $0 != "}" && $0 != "\n" }
-                guard behind[fallback.endIndex...].first == "}" else { return "$" }
-                rest = behind[fallback.endIndex...].dropFirst()
-                let value = known(String(name), true)
-                return value == "" && sign == ":-" ? String(fallback) : value ?? String(fallback)
+    /// Finds a further assignment on the line, as a shell has it: `A=1 B=2` or `A=1; export B=2`.
+    /// - Returns: the end of the value before it, and its own start.
+    private mutating func nextAssignment(in text: Substring) -> (end: String.Index, start: String.Index)? {
+        var quote: Character?
+        for end in text.indices {
+            if text[end] == quote || quote == nil && "'\"".contains(text[end]) {
+                quote = quote == nil ? text[end] : nil
             }
-            guard let first = name.first, !first.isNumber, !isBraced || behind.first == "}" else { return "$" }
-            let value = known(String(name), false)
-            if value == nil, Reader.isText(String(name)) { return "$" }
-            rest = isBraced ? behind.dropFirst() : behind
-            return value ?? ""
+            let next: Substring = text[end...].drop { $0 == ";" || $0.isWhitespace }.trimmingPrefix("&& ")
+            let assignment: Substring = next.trimmingPrefix("export ")
+            guard quote == nil, next.startIndex > end, let name = Variables.assignment(assignment)?.name else {
+                continue
+            }
+            // `host=a;port=1` is one value.
+            if text[end..<assignment.startIndex] == ";", !isKnown(name) { continue }
+            if exportLine == line || next.hasPrefix("export ") || isKnown(name) {
+                return (end: end, start: next.startIndex)
+            }
+            if !name.contains(where: \.isLowercase) { swallowedName = swallowedName ?? name }
         }
+        return nil
     }
 }

@@ -8,10 +8,10 @@ package final class ExpansionBudget {
 
     package init() {}
 
-    /// Counts one use of a variable's value. Past the limit it returns an empty text, and `check` throws.
-    package func spend(_ value: String) -> String {
+    /// Counts one use of a variable's value. Past the limit the value is unknown, and `check` throws.
+    func spend(_ value: String) -> String {
         usedBytes += value.utf8.count
-        return usedBytes <= Self.limitBytes ? value : ""
+        return usedBytes <= Self.limitBytes ? value : Variables.unknown("value")
     }
 
     package func check(line: Int?) throws(TextFile.Fault) {

@@ -133,8 +133,12 @@ package struct GivenSettings: Sendable {
         }
         var other: String? = Self.file(in: file.variables)
         for name in VariableFile.flagVariables {
-            let words: [Substring] = file.variables[name, default: ""].split(whereSeparator: \.isWhitespace)
-            do { other = try take(flags: words.map { $0.filter { $0 != "\"" && $0 != "'" } }) ?? other } catch {
+            do throws(CommandFailure) {
+                guard let words = ShellWords.split(file.variables[name, default: ""]) else {
+                    throw CommandFailure(description: "a quote in \(name) is not closed")
+                }
+                other = try take(flags: words) ?? other
+            } catch {
                 throw ServeConfigFile.failure(path, "line \(file.lines[name] ?? 1): \(error)")
             }
         }
@@ -143,7 +147,7 @@ package struct GivenSettings: Sendable {
             try take(file: other, followsVariable: false)
         }
         for (name, value) in file.variables.sorted(by: { $0.key < $1.key }) where VariableFile.isAboutEtcd(name) {
-            let isIncomplete: Bool = file.incomplete.contains(name)
+            let isIncomplete: Bool = file.unset[name] != nil
             guard !value.isEmpty || isIncomplete, !VariableFile.flagVariables.contains(name) else { continue }
             guard let flag = Self.row(ofVariable: name) else {
                 unknown.append(name)

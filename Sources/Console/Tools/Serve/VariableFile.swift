@@ -16,7 +16,7 @@ package enum VariableFile {
     /// Whether the text sets one of etcd's variables, and none of the entries of etcd's YAML.
     package static func matches(_ text: String) -> Bool {
         guard YAMLFile.names(text).top.allSatisfy({ ServeFlags.byEntry[$0] == nil }) else { return false }
-        return lines(of: text).contains { line in
+        return EnvironmentFile.joinedLines(of: text).contains { line in
             let assignment: String = line.trimmed.trimmingPrefix("export ").trimmed
             let name: Substring = assignment.prefix { $0 != "=" && $0 != ":" }
             let hasLater: Bool = assignment.dropFirst(name.count).first == "=" && assigns(assignment)
@@ -33,9 +33,8 @@ package enum VariableFile {
 
     /// - Parameter environment: the values of `$NAME` that the file does not set.
     package static func read(_ text: String, environment: [String: String]) throws(TextFile.Fault) -> EnvironmentFile {
-        let lines: [String] = lines(of: text)
-        let file = try EnvironmentFile(
-            lines.joined(separator: "\n"), outside: environment, isLenient: true, isKnown: isAboutEtcd)
+        let lines: [String] = EnvironmentFile.joinedLines(of: text)
+        let file = try EnvironmentFile(text, .mixed, outside: environment, isKnown: isAboutEtcd)
         // Such a line may set a guard in another notation, such as `ENV ETCD_…=` or `Environment="ETCD_…=`.
         let others: [Int] = file.skippedLines + [file.lines["Environment"]].compactMap(\.self)
         if let line = others.sorted().first(where: { lines[$0 - 1].contains("ETCD_") && lines[$0 - 1].contains("=") }) {
@@ -48,29 +47,5 @@ package enum VariableFile {
             throw TextFile.Fault("the value of \(name) has a further setting: \(remedy)", line: file.lines[name] ?? 1)
         }
         return file
-    }
-
-    /// The lines without systemd's comments and continuations, and without the dashes of a list. Their numbers stay.
-    private static func lines(of text: String) -> [String] {
-        var lines: [String] = []
-        var continued: Int?
-        for raw in text.split(separator: "\n", omittingEmptySubsequences: false) {
-            let content: String = raw.trimmed
-            let index: Int = continued ?? lines.count
-            lines.append("")
-            if content.hasPrefix(";") || content.hasPrefix("#") { continue }
-            let part: String = continued == nil && content.hasPrefix("- ") ? item(content) : content
-            continued = part.hasSuffix("\\") ? index : nil
-            lines[index] += continued == nil ? part : String(part.dropLast())
-        }
-        return lines
-    }
-
-    /// `- "NAME=value"` becomes `NAME="value"`.
-    private static func item(_ line: String) -> String {
-        let text: String = line.dropFirst(2).trimmed
-        guard let quote = text.first, quote == "\"" || quote == "'", let sign = text.firstIndex(of: "=")
-        else { return text }
-        return String(text[...sign].dropFirst()) + String(quote) + String(text[sign...].dropFirst())
     }
 }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckYAML

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 
@@ -58,6 +59,6 @@ final class PodFiles: MemberFiles {
         let environment = pod.settings.environment
         let file = environment["ETCD_ROOT_PASSWORD_FILE"].flatMap { read($0).text }
         let password = file.map { String($0.prefix { !$0.isNewline }) } ?? environment["ETCD_ROOT_PASSWORD"]
-        return password == "" || password == Variables.unknown("ETCD_ROOT_PASSWORD") ? nil : password
+        return password.flatMap { $0.isEmpty || !Variables.isKnown($0) ? nil : $0 }
     }
 }

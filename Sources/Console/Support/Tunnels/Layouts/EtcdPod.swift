@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckYAML
@@ -58,11 +59,12 @@ package struct EtcdPod {
     private static func start(
         of container: YAMLNode, in pod: YAMLNode, objects: Objects
     ) -> (command: EtcdCommand, isCertain: Bool)? {
-        var variables = variables(of: container, in: pod, objects: objects)
+        let budget = ExpansionBudget()
+        let variables = variables(of: container, in: pod, objects: objects, budget: budget)
         let written = (container["command"]?.items ?? []) + (container["args"]?.items ?? [])
-        let words = written.compactMap(\.string).map { variables.expandingAsKubelet($0) }
-        if let command = EtcdCommand.find(in: words, environment: variables.values) { return (command, true) }
-        let command = EtcdCommand(arguments: words, environment: variables.values)
+        let words = written.compactMap(\.string).map { expand($0, with: variables, budget: budget) }
+        if let command = EtcdFinder.member(in: words, environment: variables) { return (command, true) }
+        let command = EtcdCommand(.image, arguments: words, environment: variables)
         let isProxy = words.contains { word in
             word.split(whereSeparator: \.isWhitespace).contains { EtcdCommand.proxies.contains(String($0)) }
         }
@@ -73,21 +75,27 @@ package struct EtcdPod {
     }
 
     /// The container's environment, in the kubelet's order: `envFrom`, then each entry of `env`.
-    private static func variables(of container: YAMLNode, in pod: YAMLNode, objects: Objects) -> Variables {
-        var variables = Variables()
+    private static func variables(
+        of container: YAMLNode, in pod: YAMLNode, objects: Objects, budget: ExpansionBudget
+    ) -> [String: String] {
+        var variables: [String: String] = [:]
         for source in container["envFrom"]?.items ?? [] {
             guard let object = object(secret: source["secretRef"], configMap: source["configMapRef"]) else { continue }
             let prefix = source["prefix"]?.string ?? ""
-            for (name, value) in objects(object) ?? [:] { variables.values[prefix + name] = value }
+            for (name, value) in objects(object) ?? [:] { variables[prefix + name] = value }
         }
         for entry in container["env"]?.items ?? [] {
             guard let name = entry["name"]?.string else { continue }
             let value =
                 entry["valueFrom"].map { resolve($0, in: pod, objects: objects) ?? Variables.unknown(name) }
-                ?? variables.expandingAsKubelet(entry["value"]?.string ?? "")
-            variables.values[name] = value
+                ?? expand(entry["value"]?.string ?? "", with: variables, budget: budget)
+            variables[name] = value
         }
         return variables
+    }
+
+    private static func expand(_ text: String, with variables: [String: String], budget: ExpansionBudget) -> String {
+        (try? Variables(.kubelet, budget: budget) { variables[$0] }.expand(text)) ?? text
     }
 
     private static func resolve(_ source: YAMLNode, in pod: YAMLNode, objects: Objects) -> String? {

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckYAML
@@ -24,13 +25,13 @@ package struct EtcdSettings {
     init(_ command: EtcdCommand, source: String, directory: String? = nil) {
         self.source = source
         self.directory = directory ?? ""
-        flags = command.flags
+        flags = command.flags.mapValues(Self.unmarked)
         environment = command.environment
     }
 
     /// Reads a file of `ETCD_` variables. nil: it does not have any.
     package init?(variables text: String, path: String) {
-        self.init(EtcdCommand(arguments: [], environment: Variables.file(text)), source: path)
+        self.init(EtcdCommand(arguments: [], environment: EnvironmentFile.systemdVariables(in: text)), source: path)
         if flags.isEmpty { return nil }
     }
 
@@ -39,6 +40,11 @@ package struct EtcdSettings {
         self.init(EtcdCommand(arguments: [], environment: [:]), source: path, directory: directory)
         try replaceFlags(withFile: text, path: path)
     }
+
+    /// An unknown value becomes a reference, such as `${HOST}`, since messages show it.
+    private static func unmarked(_ text: String) -> String { text.filter { $0 != Variables.unknownMark } }
+
+    private static func isResolved(_ url: String) -> Bool { !url.contains("$") }
 
     // MARK: The settings file
 
@@ -79,7 +85,7 @@ package struct EtcdSettings {
 
     /// Leaves out socket files if there is a network address: OpenShift advertises `unixs://IP:0` as a marker.
     static func endpoints(_ urls: [String]) -> [Endpoint] {
-        let all = urls.filter(Variables.isKnown).compactMap { url in
+        let all = urls.filter(Self.isResolved).compactMap { url in
             try? Endpoint(url.replacing("//0.0.0.0:", with: "//127.0.0.1:").replacing("//[::]:", with: "//[::1]:"))
         }
         let network = all.filter { $0.host != nil }
@@ -95,14 +101,14 @@ package struct EtcdSettings {
         return Endpoint(host: host, port: port ?? Endpoint.defaultPort, isTLS: isTLS)
     }
 
-    var peerURLs: [String] { ListText.words(flags["initial-advertise-peer-urls"] ?? "").filter(Variables.isKnown) }
+    var peerURLs: [String] { ListText.words(flags["initial-advertise-peer-urls"] ?? "").filter(Self.isResolved) }
 
     /// The others in `--initial-cluster`. It has only their peer URLs, so they are assumed to use this member's client
     /// port.
     var otherMembers: [ConfiguredMember] {
         let own = endpoints
         var members: [ConfiguredMember] = []
-        for entry in ListText.words(flags["initial-cluster"] ?? "").filter(Variables.isKnown) {
+        for entry in ListText.words(flags["initial-cluster"] ?? "").filter(Self.isResolved) {
             let name = String(entry.prefix { $0 != "=" })
             let url = String(entry.dropFirst(name.count + 1))
             guard name != self.name, !peerURLs.contains(url) else { continue }
@@ -174,7 +180,7 @@ package struct EtcdSettings {
 
     private func path(_ flag: String) -> String? { flags[flag].flatMap(absolute) }
 
-    private func variable(_ name: String) -> String? { environment[name].flatMap(absolute) }
+    private func variable(_ name: String) -> String? { environment[name].map(Self.unmarked).flatMap(absolute) }
 
     private func absolute(_ path: String) -> String? {
         guard !path.isEmpty else { return nil }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 
 /// etcd's systemd unit with its drop-ins, as `systemctl cat` prints them.
@@ -28,8 +29,8 @@ struct EtcdUnit {
 
     private mutating func assign(_ text: String) {
         if text.isEmpty { assignments = [:] }
-        for (name, value) in Self.words(text, variables: [:]).compactMap(Variables.assignment) {
-            assignments[name] = value
+        for (name, value) in (ShellWords.split(text) ?? []).compactMap(Variables.assignment) {
+            assignments[name] = String(value)
         }
     }
 
@@ -37,17 +38,13 @@ struct EtcdUnit {
     /// - Returns: nil if there is neither a unit nor a variable of etcd.
     func settings(variables: [String: String]) -> EtcdSettings? {
         let environment = assignments.merging(variables) { _, file in file }
-        let words = Self.words(commandLine ?? "", variables: environment)
+        // systemd quotes and expands words much as a shell does.
+        let known = Variables(.shell, budget: ExpansionBudget()) { environment[$0] }
+        let words = ShellWords.split(commandLine ?? "", variables: known) ?? []
         let command =
-            EtcdCommand.find(in: words, environment: environment)
+            EtcdFinder.member(in: words, environment: environment)
             ?? EtcdCommand(arguments: words, environment: environment)
         guard commandLine != nil || !command.flags.isEmpty else { return nil }
         return EtcdSettings(command, source: "the unit etcd", directory: directory)
-    }
-
-    /// systemd quotes and expands words much as a shell does.
-    private static func words(_ text: String, variables: [String: String]) -> [String] {
-        var script = ShellScript(": " + text, variables: Variables(variables))
-        return Array(script.next()?.words.dropFirst() ?? [])
     }
 }

@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import QuarterdeckYAML
@@ -100,7 +101,7 @@ struct NodeSurvey {
         for path in text.isEmpty ? Self.variableFiles : unit.files {
             let contents = try files.readOnNode(path)
             if contents == .unreadable { hidden.append(path) }
-            variables.merge(Variables.file(contents.text ?? "")) { _, later in later }
+            variables.merge(EnvironmentFile.systemdVariables(in: contents.text ?? "")) { _, later in later }
         }
         return (unit.settings(variables: variables), hidden)
     }
@@ -114,9 +115,10 @@ struct NodeSurvey {
             }
             let isInPod = lines("cgroup").contains { $0.contains("kubepods") }
             var environment = Dictionary(lines("environment").compactMap(Variables.assignment)) { _, later in later }
+                .mapValues(String.init)
             let needsUnit = !lines("environment").contains(NodeScript.readMark) && !isInPod
             if needsUnit { environment = unit?.environment ?? [:] }
-            guard let command = EtcdCommand.find(in: lines("process"), environment: environment) else { return nil }
+            guard let command = EtcdFinder.member(in: lines("process"), environment: environment) else { return nil }
             let folder = "/proc/\(process.name)"
             let settings = EtcdSettings(
                 command, source: "\(address.host): process \(process.name)", directory: folder + "/cwd")

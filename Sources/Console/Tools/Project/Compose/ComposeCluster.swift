@@ -70,14 +70,15 @@ package struct ComposeCluster: Sendable {
                 let profiles: [String] = try service.profiles()
                 services.append((service, profiles.isEmpty || !wanted.isDisjoint(with: profiles + ["*"])))
             } catch {
-                if name == chosen || EtcdLaunch.isServerName(name) { throw error }
+                if name == chosen || ComposeLaunch.isServerName(name) { throw error }
             }
         }
         func servers(_ services: [(service: ComposeService, isActive: Bool)]) throws(CommandFailure) -> [ComposeMember]
         {
             var found: [ComposeMember] = []
             for (service, _) in services {
-                if let member = try ComposeMember(service, isNamed: service.name == chosen) { found.append(member) }
+                let launch = try ComposeLaunch(service, isNamed: service.name == chosen)
+                if let launch, launch.command.kind != .proxy { found.append(try ComposeMember(launch)) }
             }
             return found
         }

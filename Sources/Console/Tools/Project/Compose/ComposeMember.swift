@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSystem
@@ -21,27 +22,9 @@ struct ComposeMember {
     /// The ports of this machine that lead to its client ports. Those with TLS come first.
     private(set) var ports: [Int] = []
 
-    /// nil: the service is not an etcd server.
-    /// - Parameter isNamed: the user has chosen this service, so an unknown image counts as etcd.
-    init?(_ service: ComposeService, isNamed: Bool) throws(CommandFailure) {
-        self.service = service
-        let image: String = (try? service.string("image")) ?? ""
-        let mayBeEtcd: Bool = isNamed || (service.name + image).lowercased().contains("etcd")
-        let command: (words: [String], place: String)
-        do { command = try service.commandLine() } catch {
-            if isNamed || EtcdLaunch.isServerName(service.name) { throw error }
-            return nil
-        }
-        guard mayBeEtcd || command.words.contains(where: { $0.contains("etcd") }) else { return nil }
-        let environment = Result { () throws(CommandFailure) in try service.environment() }
-        var variables: [String: String] = ((try? environment.get()) ?? [:]).mapValues(\.value)
-        if let name = try? service.string("hostname") { variables["HOSTNAME"] = variables["HOSTNAME"] ?? name }
-        var found = try EtcdLaunch(command.words, of: service, image: image, variables: variables)
-        if found == nil, isNamed {
-            found = try EtcdLaunch(command.words, of: service, image: "etcd", variables: variables)
-        }
-        guard let launch = found else { return nil }
-        try take(launch, declared: environment.get(), place: command.place)
+    init(_ launch: ComposeLaunch) throws(CommandFailure) {
+        service = launch.service
+        try take(launch)
         for port in clientPorts { ports += try service.publishedPorts(of: port) }
     }
 
@@ -67,11 +50,15 @@ struct ComposeMember {
 
     // MARK: Settings
 
-    private mutating func take(_ launch: EtcdLaunch, declared: [String: ComposeService.Text], place: String)
-        throws(CommandFailure)
-    {
-        var file: String? = try takeFlags(launch.flags, place: place)
-        for (name, value) in launch.variables.sorted(by: { $0.key < $1.key }) where !value.isEmpty {
+    private mutating func take(_ launch: ComposeLaunch) throws(CommandFailure) {
+        let declared: [String: ComposeService.Text] = try launch.declared.get()
+        var file: String?
+        if case .script(let path) = launch.command.kind {
+            omissions.append(Omission(path, "a script in the image"))
+        } else {
+            file = try takeFlags(launch.command.arguments, place: launch.place)
+        }
+        for (name, value) in launch.command.environment.sorted(by: { $0.key < $1.key }) where !value.isEmpty {
             guard let flag = GivenSettings.row(ofVariable: name) else {
                 if declared[name] != nil { otherVariables.append(name) }
                 continue
@@ -82,7 +69,7 @@ struct ComposeMember {
             } else if GivenSettings.fileVariables.contains(name) {
                 file = file ?? value
             } else if settings[flag.name] == nil {
-                let place: String = declared[name]?.place ?? place
+                let place: String = declared[name]?.place ?? launch.place
                 try add(Setting(flag: flag, value: value, label: name, source: .service, place: place))
             }
         }
@@ -92,8 +79,7 @@ struct ComposeMember {
             }
         }
         if let file { try take(file: file) }
-        if case .script(let path) = launch.start { omissions.append(Omission(path, "a script in the image")) }
-        omissions += launch.otherCommands.filter { $0.contains(where: \.isLetter) && !$0.contains(ShellScript.unknown) }
+        omissions += launch.otherPrograms.filter { $0.contains(where: \.isLetter) && Variables.isKnown($0) }
             .map { Omission($0, "in the service's script, which is not run") }
     }
 
@@ -103,7 +89,7 @@ struct ComposeMember {
         for word in given {
             let previous: ServeFlag? = words.last.flatMap { ServeFlags.byName[String($0.drop { $0 == "-" })] }
             let isValue: Bool = words.last?.hasPrefix("-") == true && previous?.isTruth == false
-            if word.first == ShellScript.unknown, !isValue {
+            if word.first == Variables.unknownMark, !isValue {
                 omissions.append(Omission("a part of the command", Self.shellReason))
             } else {
                 words.append(word)
@@ -142,7 +128,7 @@ struct ComposeMember {
     private mutating func add(_ given: Setting) throws(CommandFailure) {
         var setting: Setting = given
         let name: String = setting.flag.name
-        if setting.value.contains(ShellScript.unknown) {
+        if !Variables.isKnown(setting.value) {
             guard !setting.flag.isGuard || Self.fileNames.contains(name) || name.hasPrefix("peer-") else {
                 throw setting.refusal(" may restrict access, and \(Self.shellReason): write the value there")
             }

@@ -109,57 +109,37 @@ final class ComposeProject {
         throws(CommandFailure) -> String
     {
         guard let text = node.string else { throw source.failure(at: node, "expected a text, not a list or a mapping") }
-        let template = ComposeTemplate(budget: budget, value: { source.variables[$0] }) { name in
-            unset(name)
-            return ""
-        }
-        do { return try template.expand(text) } catch { throw source.failure(at: node, error.reason) }
+        var variables = Variables(.compose, budget: budget) { source.variables[$0] }
+        variables.noteUnset = unset
+        do {
+            let value: String = try variables.expand(text)
+            try budget.check(line: nil)
+            return value
+        } catch { throw source.failure(at: node, error.reason) }
     }
 
-    /// Adds the variables of a file to those of earlier files.
-    /// - Parameters:
-    ///   - outer: these take precedence where a value refers to a variable.
-    ///   - unset: gets a variable that is not set, and the variable whose value refers to it.
-    /// - Returns: false if there is no such file.
-    func read(
-        variableFile path: String, isRaw: Bool = false, into found: inout [String: ComposeService.Text],
-        outer: @escaping (String) -> String?, unset: @escaping (String, String) -> Void = { _, _ in }
-    ) throws(CommandFailure) -> Bool {
-        guard let text = try text(of: path) else { return false }
-        var file = ComposeVariableFile(text, isRaw: isRaw)
-        var all: [String: ComposeService.Text] = found
-        var line: Int?
-        do throws(TextFile.Fault) {
-            while let assignment = try file.next() {
-                line = assignment.line
-                let template = ComposeTemplate(budget: budget, value: { outer($0) ?? all[$0]?.value }) { name in
-                    unset(name, assignment.name)
-                    return ""
-                }
-                var value: String? = outer(assignment.name)
-                if let text = assignment.template { value = try template.expand(text) }
-                guard let value else { continue }
-                all[assignment.name] = .init(value: value, place: "\(place(ofFile: path))line \(assignment.line): ")
-            }
-        } catch {
-            let fault = TextFile.Fault(error.reason, line: error.line ?? line)
-            throw CommandFailure(description: place(ofFile: path) + fault.description, status: EX_USAGE)
+    /// nil: there is no such file.
+    func variableFile(
+        _ path: String, _ dialect: EnvironmentFile.Dialect, outside: [String: String], earlier: [String: String]
+    ) throws(CommandFailure) -> EnvironmentFile? {
+        guard let text = try text(of: path) else { return nil }
+        do { return try EnvironmentFile(text, dialect, outside: outside, earlier: earlier, budget: budget) } catch {
+            throw CommandFailure(description: place(ofFile: path) + error.description, status: EX_USAGE)
         }
-        found = all
-        return true
     }
 
     /// - Parameter files: empty: `.env`.
     private func variables(_ outer: [String: String], withFiles files: [String], in folder: String)
         throws(CommandFailure) -> [String: String]
     {
-        var found: [String: ComposeService.Text] = [:]
+        var found: [String: String] = [:]
         for path in files.isEmpty ? [folder.joined(path: ".env")] : files {
             // Python's virtual environments are folders of this name.
             if files.isEmpty, access(path + "/.", F_OK) == 0 { continue }
-            _ = try read(variableFile: path, into: &found, outer: { outer[$0] })
+            let file: EnvironmentFile? = try variableFile(path, .compose, outside: outer, earlier: found)
+            found.merge(file?.variables ?? [:]) { _, later in later }
         }
-        return outer.merging(found.mapValues(\.value)) { own, _ in own }
+        return outer.merging(found) { own, _ in own }
     }
 
     // MARK: Services

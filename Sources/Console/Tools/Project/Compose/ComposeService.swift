@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckPlatform
 import QuarterdeckServe
 import QuarterdeckSystem
@@ -100,7 +101,7 @@ final class ComposeService {
                 for item in node.items { words.append(try string(item, source)) }
                 continue
             }
-            guard let split = CommandWords.split(try string(node, source)) else {
+            guard let split = ShellWords.split(try string(node, source), operators: ";&|<>") else {
                 throw source.failure(at: node, "a quote or a parenthesis in \(key) is not closed")
             }
             words += split
@@ -116,11 +117,18 @@ final class ComposeService {
         var found: [String: Text] = [:]
         for (node, source) in items("env_file") {
             let path: String = hostPath(try string(node["path"] ?? node, source), source)
-            let exists: Bool = try project.read(
-                variableFile: path, isRaw: node["format"]?.string == "raw", into: &found,
-                outer: { source.variables[$0] ?? own[$0]??.value }, unset: noteUnset)
-            guard exists || node["required"]?.string?.lowercased() == "false" else {
+            let file: EnvironmentFile? = try project.variableFile(
+                path, node["format"]?.string == "raw" ? .raw : .compose,
+                outside: own.compactMapValues { $0?.value }.merging(source.variables) { _, shell in shell },
+                earlier: found.mapValues(\.value))
+            guard let file else {
+                if node["required"]?.string?.lowercased() == "false" { continue }
                 throw source.failure(at: node, "there is no env_file \(Paths.abbreviated(path)): create it")
+            }
+            for (name, line) in file.lines.sorted(by: { $0.value < $1.value }) {
+                let place: String = "\(project.place(ofFile: path))line \(line): "
+                found[name] = file.variables[name].map { Text(value: $0, place: place) }
+                for missing in file.unset[name] ?? [] { noteUnset(missing, in: name) }
             }
         }
         for (name, text) in own { found[name] = text }
