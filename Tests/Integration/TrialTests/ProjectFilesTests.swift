@@ -43,6 +43,18 @@ import Testing
         #expect(output.last?.contains("publishes port \(port), which is not free") == true, "\(output)")
     }
 
+    @Test func replicasAreNodesAndOneServesTheProxysPort() throws {
+        let services: String = """
+              etcd: {image: etcd, deploy: {replicas: 3}}
+              proxy: {image: etcd, command: 'etcd grpc-proxy start --endpoints etcd:2379', ports: ['$PORT:23790']}
+
+            """
+        let script: String = "playground -- etcdctl --endpoints=127.0.0.1:$PORT member list"
+        let output: [String] = try lines(services: services, script)
+        #expect(output.count { $0.contains(", started, ") } == 3, "\(output)")
+        #expect(output.contains { $0.contains("(etcd) in 3 containers, with the client port \(port)") }, "\(output)")
+    }
+
     /// The other server has the port that the playground leaves out.
     @Test func noCommandStartsBesideAnotherServerOnAPublishedPort() throws {
         let service: String = "  etcd: {image: etcd, ports: ['\(port + 10):2379', '\(port):2379']}\n"

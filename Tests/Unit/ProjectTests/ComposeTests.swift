@@ -77,6 +77,52 @@ import Testing
         #expect(folder.refusal("compose.yaml#etcd-init").contains("no service etcd-init that starts an etcd server"))
     }
 
+    @Test(
+        arguments: [
+            ("deploy: {replicas: 3}", [nil, nil, nil]), ("scale: '${N:-2}', ports: ['2379:2379']", [2_379, nil]),
+            ("deploy: {replicas: 2}, ports: ['3000-3005:2379']", [3_000, 3_001]), ("deploy: {replicas: 0}", [nil]),
+        ] as [(String, [Int?])])
+    func eachReplicaIsANode(entries: String, ports: [Int?]) throws {
+        let folder = try project("\(Self.image), \(entries)")
+        let cluster = try #require(try folder.given().compose)
+        #expect(cluster.names == ["etcd"] && cluster.ports == ports)
+        #expect(!cluster.omissions.contains { ["deploy", "scale"].contains($0.label) })
+    }
+
+    @Test func aServiceWithoutReplicasDoesNotStart() throws {
+        let folder = try ProjectFolder([
+            "compose.yaml": "services: {etcd: {image: etcd, scale: 0}, b: {image: etcd, deploy: {mode: global}}}"
+        ])
+        #expect(try folder.given().compose?.names == ["b"])
+        #expect(try folder.settings().notes.joined().contains("deploy"))
+    }
+
+    @Test(
+        arguments: [
+            (
+                "grpc-proxy start --endpoints=b:2379 --listen-addr=0.0.0.0:2379", [3_379, 4_000],
+                "a node serves port 4000"
+            ),
+            ("gateway start --endpoints http://store:2379,x:1", [3_379, 5_000], "port 5001 of proxy (a node has one"),
+            ("grpc-proxy start --endpoints=other:2379", [3_379, nil], "of proxy (its --endpoints do not name"),
+            ("grpc-proxy start --endpoints=a:2379 --namespace=/x", [3_379, nil], "a proxy with --namespace"),
+            ("grpc-proxy start --endpoints=a:2379 --trusted-ca-file=/ca", [3_379, nil], "with --trusted-ca-file"),
+        ] as [(String, [Int?], String)])
+    func theProxysPortIsServedOrNamed(command: String, ports: [Int?], note: String) throws {
+        let text: String = """
+            services:
+              proxy: {image: etcd, command: 'etcd \(command)', ports: ['4000:2379', '5000:23790', '5001:23790']}
+              a: {image: etcd, command: 'etcd --initial-cluster a=x,b=y', ports: ['3379:2379']}
+              b: {image: etcd, command: 'etcd --initial-cluster a=x,b=y', container_name: store}
+            """
+        let folder = try ProjectFolder(["compose.yaml": text])
+        let cluster = try #require(try folder.given().compose)
+        #expect(cluster.names == ["a", "b"] && cluster.ports == ports)
+        #expect(ports.compactMap(\.self).allSatisfy(cluster.allPorts.contains))
+        let notes: String = try folder.settings().notes.joined()
+        #expect(notes.contains(note), "\(notes)")
+    }
+
     @Test func onlyBitnamisScriptsTakeRootsPassword() throws {
         let variables: String = "environment: ['ETCD_ROOT_PASSWORD=s3cr$$e$tail']"
         let settings = try project("image: bitnami/etcd, " + variables).settings()
@@ -112,6 +158,7 @@ import Testing
         ("\(image), command: [sh, -c, 'etcd --client-cert-auth=$$(cat f)']", "may restrict access"),
         ("image: bitnami/etcd, environment: [ALLOW_NONE_AUTHENTICATION=no]", "asks for a login"),
         ("image: bitnami/etcd, environment: [ETCD_ROOT_PASSWORD_FILE=/etc/hostname]", "not mounted"),
+        ("\(image), deploy: {replicas: many}", "line 2: expected a number of replicas"),
         ("extends: etcd", "extend each other"), ("\(image), env_file: bomb", "bomb: line 12: the variables expand"),
         ("\(image), command: [sh, -c, 'A=a;\(String(repeating: "A=$$A$$A$$A$$A;", count: 30)) etcd']", "expand to"),
         ("\(image), command: '\(String(repeating: "${A:-", count: 99) + String(repeating: "}", count: 99))'", "nested"),

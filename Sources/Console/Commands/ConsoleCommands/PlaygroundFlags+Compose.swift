@@ -9,14 +9,15 @@ extension PlaygroundFlags {
     /// - Returns: one line that says what the nodes stand for.
     func setLayout(of options: inout PlaygroundOptions, to cluster: ComposeCluster) throws(CommandFailure) -> String {
         options.projectPorts = cluster.allPorts
-        let count: Int = cluster.names.count
+        let count: Int = cluster.ports.count
         let published: [String] = cluster.ports.compactMap { $0.map(String.init) }
         let ports: String =
             published.isEmpty
             ? "without a published client port"
             : "with the client \(published.count == 1 ? "port" : "ports") \(Format.list(published))"
-        let services: String = Format.plural(Int64(count), "etcd service")
-        let found: String = "\(cluster.path) has \(services) (\(Format.list(cluster.names))), \(ports)"
+        let services: String = Format.plural(Int64(cluster.names.count), "etcd service")
+        let replicas: String = count == cluster.names.count ? "" : " in \(count) containers"
+        let found: String = "\(cluster.path) has \(services) (\(Format.list(cluster.names)))\(replicas), \(ports)"
         if let kept = options.directory?.kept {
             let isSame: Bool =
                 kept.nodes.count == count && zip(kept.nodes, cluster.ports).allSatisfy { $0.port == $1 ?? $0.port }

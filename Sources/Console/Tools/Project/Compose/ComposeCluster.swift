@@ -1,3 +1,4 @@
+import QuarterdeckLaunch
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckServe
@@ -9,6 +10,9 @@ package struct ComposeCluster: Sendable {
 
     /// A file may have dozens of services and variables.
     private static let namesShown: Int = 6
+    private static let onePortReason: String = "a node has one port of its own"
+    /// With these flags, the clients of a proxy see other keys or another TLS than those of a member.
+    private static let proxyOnlyFlags: [String] = ["namespace", "cert-file", "trusted-ca-file", "auto-tls"]
     private static let overrideFiles: [String] = ["compose", "docker-compose"].flatMap { stem in
         [".override.yaml", ".override.yml"].map { stem + $0 }
     }
@@ -17,7 +21,7 @@ package struct ComposeCluster: Sendable {
     package let path: String
     /// The services that are its members, in the order of the file.
     package let names: [String]
-    /// The published client port of each member. nil: it has none.
+    /// The published client port of each node: a service has one node for each replica. nil: it has none.
     package private(set) var ports: [Int?] = []
     /// All published client ports, also those that no node gets.
     package private(set) var allPorts: [Int] = []
@@ -36,7 +40,8 @@ package struct ComposeCluster: Sendable {
     /// - Parameter chosen: a service of the cluster that the user wants.
     init(_ text: String, path: String, chosen: String?, environment: [String: String]) throws(CommandFailure) {
         let project = try ComposeProject(text, path: path, environment: environment)
-        let all: [ComposeMember] = try Self.members(of: project, chosen: chosen)
+        let launches: [ComposeLaunch] = try Self.launches(of: project, chosen: chosen)
+        let all: [ComposeMember] = try launches.filter { $0.command.kind != .proxy }.map(ComposeMember.init)
         let clusters: [[ComposeMember]] = Self.clusters(of: all)
         guard let members = Self.choose(among: clusters, chosen: chosen) else {
             let reason: String =
@@ -47,6 +52,7 @@ package struct ComposeCluster: Sendable {
         self.path = path
         names = members.map(\.service.name)
         for member in members { take(member) }
+        for launch in launches where launch.command.kind == .proxy { take(proxy: launch, of: members) }
         describe(members)
         let others: [String] = all.map(\.service.name).filter { !names.contains($0) }
         if let other = others.first { leaveOut(others, "not in this cluster: \(path)#\(other) chooses another one") }
@@ -59,8 +65,10 @@ package struct ComposeCluster: Sendable {
 
     // MARK: Choosing
 
-    /// The servers that `docker compose up` would start. Without any, or for a chosen service, those of all profiles.
-    private static func members(of project: ComposeProject, chosen: String?) throws(CommandFailure) -> [ComposeMember] {
+    /// The servers and proxies that `docker compose up` would start. Without a server, or without the chosen one, those
+    /// of all profiles.
+    private static func launches(of project: ComposeProject, chosen: String?) throws(CommandFailure) -> [ComposeLaunch]
+    {
         let wanted: Set<String> = Set(
             project.main.variables["COMPOSE_PROFILES", default: ""].split(separator: ",").map(\.trimmed))
         var services: [(service: ComposeService, isActive: Bool)] = []
@@ -68,22 +76,20 @@ package struct ComposeCluster: Sendable {
             do {
                 let service = try ComposeService(name, layer, in: project)
                 let profiles: [String] = try service.profiles()
-                services.append((service, profiles.isEmpty || !wanted.isDisjoint(with: profiles + ["*"])))
+                let isWanted: Bool = profiles.isEmpty || !wanted.isDisjoint(with: profiles + ["*"])
+                services.append((service, isWanted && (try? service.replicas()) != 0))
             } catch {
                 if name == chosen || ComposeLaunch.isServerName(name) { throw error }
             }
         }
-        func servers(_ services: [(service: ComposeService, isActive: Bool)]) throws(CommandFailure) -> [ComposeMember]
-        {
-            var found: [ComposeMember] = []
-            for (service, _) in services {
-                let launch = try ComposeLaunch(service, isNamed: service.name == chosen)
-                if let launch, launch.command.kind != .proxy { found.append(try ComposeMember(launch)) }
-            }
-            return found
+        func launch(_ entry: (service: ComposeService, isActive: Bool)) throws(CommandFailure) -> ComposeLaunch? {
+            try ComposeLaunch(entry.service, isNamed: entry.service.name == chosen)
         }
-        let active: [ComposeMember] = try servers(services.filter(\.isActive))
-        return active.contains { chosen == nil || $0.service.name == chosen } ? active : try servers(services)
+        let active: [ComposeLaunch] = try services.filter(\.isActive).map(launch).compactMap(\.self)
+        let hasServer: Bool = active.contains {
+            $0.command.kind != .proxy && $0.service.name == chosen ?? $0.service.name
+        }
+        return hasServer ? active : try services.map(launch).compactMap(\.self)
     }
 
     private static func clusters(of members: [ComposeMember]) -> [[ComposeMember]] {
@@ -112,10 +118,10 @@ package struct ComposeCluster: Sendable {
 
     private mutating func take(_ member: ComposeMember) {
         let name: String = member.service.name
-        let port: Int? = member.ports.first { !ports.contains($0) }
-        ports.append(port)
+        for _ in 0..<member.nodeCount { ports.append(member.ports.first { !ports.contains($0) }) }
         allPorts += member.ports
-        leaveOut(member.ports.filter { $0 != port }.map { "port \($0) of \(name)" }, "a node has one port of its own")
+        let unused: [Int] = member.ports.filter { !ports.suffix(member.nodeCount).contains($0) }
+        leaveOut(unused.map { "port \($0) of \(name)" }, Self.onePortReason)
         omissions += member.omissions
         for (key, setting) in member.settings.sorted(by: { $0.key < $1.key }) {
             guard let earlier = settings[key] else {
@@ -129,6 +135,31 @@ package struct ComposeCluster: Sendable {
         }
     }
 
+    /// Gives the published ports of a proxy to the nodes that do not have one.
+    private mutating func take(proxy: ComposeLaunch, of members: [ComposeMember]) {
+        let name: String = proxy.service.name
+        // A proxy does not read etcd's variables.
+        let flags: [String: String] = EtcdCommand(arguments: proxy.command.arguments, environment: [:]).flags
+        guard let target = Int((flags["listen-addr"] ?? "23790").split(separator: ":").last ?? ""),
+            let published = try? proxy.service.publishedPorts(of: target)
+        else { return leaveOut(["the ports of \(name)"], "their numbers are not known") }
+        let isOfCluster: Bool = members.contains { $0.isAmong(flags["endpoints"] ?? "127.0.0.1") }
+        if isOfCluster { allPorts += published }
+        for port in published where !ports.contains(port) {
+            let label: String = "port \(port) of \(name)"
+            if !isOfCluster {
+                leaveOut([label], "its --endpoints do not name this cluster")
+            } else if let flag = Self.proxyOnlyFlags.first(where: { flags[$0] != nil }) {
+                leaveOut([label], "a node cannot replace a proxy with --\(flag)")
+            } else if let node = ports.firstIndex(of: nil) {
+                ports[node] = port
+                remarks.append("a node serves \(label)")
+            } else {
+                leaveOut([label], Self.onePortReason)
+            }
+        }
+    }
+
     private mutating func describe(_ members: [ComposeMember]) {
         let services: [ComposeService] = members.map(\.service)
         let unset: [String] = Self.shortened(services.flatMap(\.unsetVariables))
@@ -138,8 +169,8 @@ package struct ComposeCluster: Sendable {
         let moved: [String] = Self.shortened(services.flatMap(\.movedPaths))
         if !moved.isEmpty { remarks.append("the working directory has \(Format.list(moved)), and the file's does not") }
         let listed: Int = members.map(\.peerNames.count).max() ?? 0
-        if listed > members.count {
-            remarks.append("the initial cluster has \(listed) members, and the file starts \(members.count) of them")
+        if listed > ports.count {
+            remarks.append("the initial cluster has \(listed) members, and the file starts \(ports.count) of them")
         }
         let variables: [String] = members.flatMap(\.otherVariables)
         // A misspelt setting must not disappear among the rest.

@@ -15,6 +15,8 @@ struct ComposeMember {
     private static let shellReason: String = "only the container's shell knows the value"
 
     let service: ComposeService
+    /// One for each replica. A service with 0 replicas is a member only if it is chosen, or if no other one starts.
+    let nodeCount: Int
     /// By the row's first name.
     private(set) var settings: [String: Setting] = [:]
     private(set) var omissions: [Omission] = []
@@ -24,6 +26,7 @@ struct ComposeMember {
 
     init(_ launch: ComposeLaunch) throws(CommandFailure) {
         service = launch.service
+        nodeCount = max(1, try service.replicas())
         try take(launch)
         for port in clientPorts { ports += try service.publishedPorts(of: port) }
     }
@@ -38,6 +41,18 @@ struct ComposeMember {
         return ["discovery", "discovery-srv", "discovery-token"].contains { name in
             settings[name] != nil && settings[name]?.value == other.settings[name]?.value
         }
+    }
+
+    /// Whether a list of endpoints, as another container has it, names this service.
+    func isAmong(_ endpoints: String) -> Bool {
+        func hosts(_ urls: String?) -> [String] {
+            (urls ?? "").split(separator: ",").compactMap {
+                $0.split(separator: "/").last?.prefix { $0 != ":" }.trimmed
+            }
+        }
+        let names: [String] = ["hostname", "container_name"].compactMap { try? service.string($0) } + [service.name]
+        let own: [String] = ["advertise-client-urls", "initial-cluster"].flatMap { hosts(settings[$0]?.value) }
+        return hosts(endpoints).contains(where: (names + own).contains)
     }
 
     private var clientPorts: [Int] {

@@ -16,8 +16,10 @@ final class ComposeService {
 
     /// The entries that this reads.
     private static let readKeys: Set<String> = [
-        "command", "entrypoint", "environment", "env_file", "extends", "ports", "profiles", "working_dir",
+        "command", "entrypoint", "environment", "env_file", "extends", "ports", "profiles", "scale", "working_dir",
     ]
+    /// Each replica takes an entry in the list of ports.
+    private static let replicaLimit: Int = 1_000
 
     let name: String
     let project: ComposeProject
@@ -39,6 +41,9 @@ final class ComposeService {
     var otherKeys: [String] {
         layers.flatMap { $0.node.mapping?.compactMap(\.key.string) ?? [] }
             .filter { !Self.readKeys.contains($0) && !$0.hasPrefix("x-") }
+            .filter {
+                $0 != "deploy" || entries($0).contains { $0.node["replicas"] == nil || $0.node.mapping?.count != 1 }
+            }
     }
 
     // MARK: Entries
@@ -77,6 +82,16 @@ final class ComposeService {
 
     func profiles() throws(CommandFailure) -> [String] {
         try items("profiles").map { (item) throws(CommandFailure) in try string(item.node, item.source) }
+    }
+
+    /// The number of its containers.
+    func replicas() throws(CommandFailure) -> Int {
+        let deployed: [Entry] = entries("deploy").compactMap { node, source in node["replicas"].map { ($0, source) } }
+        guard let (node, source) = deployed.last ?? entries("scale").last, !node.isNull else { return 1 }
+        guard let count = Int(try string(node, source)), (0...Self.replicaLimit).contains(count) else {
+            throw source.failure(at: node, "expected a number of replicas from 0 to \(Self.replicaLimit)")
+        }
+        return count
     }
 
     /// Projects that keep the file in a subfolder start Compose with `--project-directory`.
@@ -197,7 +212,10 @@ final class ComposeService {
             guard let outer = Self.range(parts[0]), let inner = Self.range(parts[1]),
                 inner.count == 1 || inner.count == outer.count
             else { throw source.failure(at: node, "expected ports from 1 to 65535, as in 12379:2379") }
-            if inner.contains(target) { found.append(outer.lowerBound + target - inner.lowerBound) }
+            guard inner.contains(target) else { continue }
+            // The replicas share a range that leads to one port.
+            let count: Int = inner.count == 1 ? max(1, try replicas()) : 1
+            found += outer.dropFirst(target - inner.lowerBound).prefix(count)
         }
         return found
     }
