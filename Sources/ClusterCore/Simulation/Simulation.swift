@@ -60,6 +60,8 @@ public final class Simulation {
     var jobChance: SeededGenerator
     /// The term of the first leader, in a profile that allows no other.
     var firstLedTerm: UInt64?
+    /// Calls that ended in this turn. The same turn may end their lease, so they are judged after it.
+    var unjudgedCalls: [TimeToLiveClient.Call] = []
     /// The committed entries after which authentication was off.
     private(set) var commitsWithoutAuth = 0
     private var nodeSeeds: SeededGenerator
@@ -400,6 +402,7 @@ public final class Simulation {
         guard violation == nil, node.process === process else { return }
         let elections = invariants.elections
         fail(invariants.turned(node, process, at: time, nodes, firstCommitted: committed), node)
+        for call in exchange(&unjudgedCalls, with: []) { fail(world.finished(call), node) }
         fail(process.earlyClient?.check(in: self), node)
         if invariants.elections > elections {
             world.setStable(since: nil)

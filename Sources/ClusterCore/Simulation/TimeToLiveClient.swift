@@ -57,7 +57,7 @@ final class TimeToLiveClient {
             let call = Call(
                 lease: lease, start: start, end: simulation.time, remainingSeconds: remaining, grantedSeconds: granted,
                 oldest: oldest)
-            simulation.fail(simulation.world.finished(call), node)
+            simulation.unjudgedCalls.append(call)
         }
     }
 

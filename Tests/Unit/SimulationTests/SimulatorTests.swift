@@ -24,6 +24,8 @@ import Testing
         run(.restarts, seed...seed, seconds: 15)
     }
 
+    @Test func aLeaseThatEndsInTheTurnOfTimeToLiveIsGone() { run(.swarm, 33...33, seconds: 8) }
+
     @Test func withoutFaultsEverybodyMakesProgress() {
         for seed in UInt64(1)...3 {
             let result = Simulation.run(seed: seed, profile: .clean, simulated: .seconds(6))
