@@ -20,7 +20,6 @@ import Testing
         ("CR", { Array($0.replacing("\n", with: "\r").utf8) }),
         ("UTF-16 LE", { [0xff, 0xfe] + $0.replacing("\n", with: "\r\n").utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] } }),
         ("UTF-16 BE", { [0xfe, 0xff] + $0.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xff)] } }),
-        ("UTF-16 LE without a mark", { $0.utf16.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] } }),
     ]
 
     private func file(_ name: String, _ bytes: [UInt8]) throws -> String {
@@ -57,7 +56,7 @@ import Testing
         arguments: [
             (
                 Array("title: t\nnodes: 3\nsteps:\n  - say: Gr".utf8) + [0xfc, 0xdf] + Array("e\n".utf8),
-                ":4:12: byte 0xFC is not UTF-8, in Windows-1252 it is \"ü\": save the file as UTF-8"
+                ":4:12: this is not UTF-8: save the file as UTF-8"
             ),
             (Array("title: t\nnodes: 3\nsteps:\n\t- say: x\n".utf8), ":4:1: a tab in the indentation: YAML takes blanks only"),
             (Array("title: t\nnodes: 3\nsteps:\n  - repeat:\n      times: 3\n\t  steps: []\n".utf8), ":6:1: a tab in the indentation"),
@@ -67,8 +66,11 @@ import Testing
             (Array("title: t\nnodes: \u{a0}3\nsteps: []\n".utf8), ":2:8: a no-break space (U+00A0) where a blank belongs"),
             (Array("title: t\nnodes: 3\nsteps:\n  - say:\u{a0}hello\n".utf8), ":4:9: a no-break space (U+00A0) after \"say:\": put a blank there"),
             (Array("```yaml\ntitle: t\nsteps: []\n```\n".utf8), ":1:1: ``` is Markdown, not YAML: take the line out"),
-            ([0xff, 0xfe, 0x61], ": this is UTF-16, but damaged: save it as UTF-8"),
-            ([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0], ": this is UTF-32: save it as UTF-8"),
+            ([0xff, 0xfe, 0x61], ":1:1: this is UTF-16, but damaged: save the file as UTF-8"),
+            ([0xfe, 0xff, 0, 0x61, 0, 13, 0, 10, 0xdc, 0, 0, 0x61], ":2:1: this is UTF-16, but damaged"),
+            ([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0], ":1: it has zero bytes, like UTF-32"),
+            ([0x61, 0, 0x3a, 0], ":1: it has zero bytes, like UTF-32 or UTF-16 without a byte order mark: save"),
+            ([0, 0x61, 0, 0x3a], ":1: it has zero bytes, like UTF-32 or UTF-16 without a byte order mark: save"),
             (Array(repeating: 0x23, count: TextFile.maxBytes + 1), ": longer than 256 KB"),
         ] as [([UInt8], String)])
     func whatCannotBeReadIsNamedWithItsPlace(bytes: [UInt8], message: String) throws {

@@ -17,21 +17,20 @@ private func dump(_ records: [TransferRecord], _ format: TransferFormat, to path
 
 /// What a text editor or a tool of Windows makes of a file without anybody's wish.
 private enum Saved: String, CaseIterable {
-    case asIs, crlf, utf8WithMark, utf16, utf16BigEndian, utf16WithoutMark
+    case asIs, crlf, utf8WithMark, utf16, utf16BigEndian
 
     func bytes(_ text: [UInt8]) -> [UInt8] {
         let lines = self == .asIs ? text : text.flatMap { $0 == 10 ? [13, 10] : [$0] }
-        func wide(_ mark: Bool, _ isBig: Bool) -> [UInt8] {
-            ((mark ? [0xfeff] : []) + Array(String(decoding: lines, as: UTF8.self).utf16)).flatMap {
+        func wide(isBig: Bool) -> [UInt8] {
+            ([0xfeff] + Array(String(decoding: lines, as: UTF8.self).utf16)).flatMap {
                 isBig ? [UInt8($0 >> 8), UInt8($0 & 0xff)] : [UInt8($0 & 0xff), UInt8($0 >> 8)]
             }
         }
         return switch self {
         case .asIs, .crlf: lines
         case .utf8WithMark: [0xef, 0xbb, 0xbf] + lines
-        case .utf16: wide(true, false)
-        case .utf16BigEndian: wide(true, true)
-        case .utf16WithoutMark: wide(false, false)
+        case .utf16: wide(isBig: false)
+        case .utf16BigEndian: wide(isBig: true)
         }
     }
 }
@@ -209,6 +208,22 @@ private enum Saved: String, CaseIterable {
     @Test func decimalsOfWholeNumbersAreRead() throws {
         let scratch = try Scratch(), found = try records(try scratch.file("a", "{\"key\":\"/a\",\"value\":\"1.0\",\"revision\":5.0,\"lease_ttl\":60}".utf8)).records
         #expect(found.map(\.modRevision) == [5] && found[0].value == Array("1.0".utf8) && found[0].leaseSeconds == 60)
+    }
+
+    @Test func utf16NeedsItsMark() throws {
+        for saved in [Saved.utf16, .utf16BigEndian] {
+            let bytes: [UInt8] = Array(saved.bytes(Array("/a: one\n".utf8)).dropFirst(2))
+            #expect(try refusal(bytes).contains("UTF-16 without a byte order mark: save the file as UTF-8"))
+        }
+    }
+
+    /// With one of the two keys, a piece of the file ends between the halves of a character.
+    @Test(arguments: ["/a", "/ab"]) func longUTF16IsReadInPieces(key: String) throws {
+        let scratch = try Scratch()
+        let value = String(repeating: "😀", count: 100_000)
+        let bytes: [UInt8] = Saved.utf16.bytes(Array("\(key): \(value)\n/c: d\n".utf8))
+        #expect(try records(try scratch.file("a", bytes)).records == [record(key, value), record("/c", "d")])
+        #expect(try refusal(bytes + [0, 0xdc]).contains("3: this is UTF-16, but damaged"))
     }
 
     @Test func binaryFilesAreNamed() throws {

@@ -26,8 +26,7 @@ package enum LogArchive {
     /// By the first bytes of a file.
     private static let decoders: [(start: [UInt8], command: String)] = [
         ([0x1f, 0x8b], "gzip -dc"), ([0xfd, 0x37, 0x7a, 0x58], "xz -dc"), ([0x28, 0xb5, 0x2f, 0xfd], "zstd -dcq"),
-        (Array("BZh".utf8), "bzip2 -dc"), ([0xff, 0xfe], "iconv -f UTF-16 -t UTF-8"),
-        ([0xfe, 0xff], "iconv -f UTF-16 -t UTF-8"),
+        (Array("BZh".utf8), "bzip2 -dc"),
     ]
 
     /// One digest for each member, and one for each log whose member is not known. Commands run until they end.
@@ -109,7 +108,9 @@ package enum LogArchive {
                 ["/bin/sh", "-c", "exec \(decoder.command) <\"$1\"", "sh", path], of: path, ifEmpty: "\(path) is empty")
         }
         // A log that was cut while it was written begins with zeros too, but has nothing else at its start.
-        if start.contains(0), start.contains(where: { $0 != 0 }) { return [failure("\(path) is not text")] }
+        if TextFile.Encoding(start) == .utf8, start.contains(0), start.contains(where: { $0 != 0 }) {
+            return [failure("\(path) is not text: a log must be UTF-8, or UTF-16 with a byte order mark")]
+        }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { return [failure("\(FileFailure(path: path, number: errno))")] }
         defer { close(descriptor) }
@@ -118,20 +119,17 @@ package enum LogArchive {
 
     private static func read(descriptor: Int32) -> [LogDigester.Part] {
         var digester = LogDigester()
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        var reader = TextFile.Reader(descriptor)
         var line: [UInt8] = []
         while !Task.isCancelled {
-            let count = buffer.withUnsafeMutableBytes { systemRead(descriptor, $0) }
-            if count < 0, errno == EINTR { continue }
-            guard count >= 0 else {
-                return digester.finish() + [failure(String(cString: strerror(errno)).lowercased())]
-            }
-            for (place, piece) in buffer[..<count].split(separator: 10, omittingEmptySubsequences: false).enumerated() {
+            let bytes: [UInt8]
+            do { bytes = try reader.next() } catch { return digester.finish() + [failure(error.reason)] }
+            for (place, piece) in bytes.split(separator: 10, omittingEmptySubsequences: false).enumerated() {
                 if place > 0 { digester.add(String(decoding: exchange(&line, with: []), as: UTF8.self)) }
                 // No record is that long.
                 if line.count < 1 << 20 { line += piece.drop { $0 == 0 } }
             }
-            if count == 0 { break }
+            if bytes.isEmpty { break }
         }
         digester.add(String(decoding: line, as: UTF8.self))
         let parts = digester.finish()
@@ -247,8 +245,4 @@ extension ChildProcess {
             if end == nil { _ = killpg(pid, SIGKILL) }
         }
     }
-}
-
-private func systemRead(_ descriptor: Int32, _ buffer: UnsafeMutableRawBufferPointer) -> Int {
-    read(descriptor, buffer.baseAddress, buffer.count)
 }

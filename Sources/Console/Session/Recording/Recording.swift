@@ -99,8 +99,7 @@ package struct Recording: Sendable {
 
     /// UTF-8 without a byte order mark. The recorder's own output is not copied.
     private static func plain(_ data: Data, _ path: String) throws -> Data {
-        guard let first = data.first, first != UInt8(ascii: "{") || data.count > 1 && data[data.startIndex + 1] == 0 else { return data }
-        guard [0, 0xef, 0xfe, 0xff, UInt8(ascii: "{")].contains(first), data.count <= rewrittenLimitBytes else { return data }
+        guard TextFile.Encoding(data) != .utf8, data.count <= rewrittenLimitBytes else { return data }
         do { return Data(try TextFile.text([UInt8](data)).utf8) } catch { throw CommandFailure(description: error.described(in: path)) }
     }
 
