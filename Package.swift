@@ -184,7 +184,7 @@ let console = [
     module("Console/MemberLogs", ["Base", "Ledger", "Model", "Platform", "Algorithms"]),
     module("Console/Monitoring", ["Base", "Client", "Ledger", "MemberLogs", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
-    module("Console/Support/YAML", ["CYAML"]),
+    module("Console/Support/YAML", ["CYAML"], settings: core),
     module("Console/Shop", ["Client"]),
     module("Console/Incidents", ["Base", "MemberLogs", "Model", "Monitoring"]),
     module(

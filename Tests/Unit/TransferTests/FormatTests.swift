@@ -210,6 +210,21 @@ private enum Saved: String, CaseIterable {
         #expect(found.map(\.modRevision) == [5] && found[0].value == Array("1.0".utf8) && found[0].leaseSeconds == 60)
     }
 
+    /// The composer searches the first names of a mapping, and hashes the others.
+    @Test(arguments: 0..<12) func repeatedNameIsFoundAtEveryPlace(place: Int) throws {
+        let names: String = (0..<12).map { "n\($0): first" }.joined(separator: ", ")
+        let fault = #expect(throws: TextFile.Fault.self) { try YAMLFile.compose("{\(names), n\(place): second}") }
+        #expect(fault?.reason == "\"n\(place)\" is there twice")
+        for text in ["{<<: {\(names)}, n\(place): own}", "{n\(place): own, <<: {\(names)}}"] {
+            let root = try #require(try YAMLFile.compose(text))
+            #expect(root.mapping?.count == 12 && root["n\(place)"]?.string == "own")
+        }
+    }
+
+    @Test func unknownFieldIsNamedWithItsOwnLine() throws {
+        #expect(try refusal("- key: /a\n  value: b\n  colour: red\n").contains(":3: \"colour\" is unknown"))
+    }
+
     @Test func utf16NeedsItsMark() throws {
         for saved in [Saved.utf16, .utf16BigEndian] {
             let bytes: [UInt8] = Array(saved.bytes(Array("/a: one\n".utf8)).dropFirst(2))

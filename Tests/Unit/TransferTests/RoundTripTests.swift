@@ -99,27 +99,6 @@ private func expect(_ found: [TransferRecord], _ wanted: [TransferRecord], _ see
         #expect(read > 50)
     }
 
-    /// A parser for all of YAML reads the same in what the quick one takes.
-    @Test func quickParserAgrees() throws {
-        var taken = 0
-        for seed in 0..<UInt64(2_000) {
-            var fragments = Fragments(random: SeededGenerator(seed: seed))
-            let styles: [([UInt8]) -> [UInt8]] = [
-                { $0 }, { Array("\"".utf8) + $0 + Array("\"".utf8) }, { Array("|\n    ".utf8) + $0 }, { Array("|-\n   ".utf8) + $0 }, { Array("!!binary ".utf8) + $0 },
-            ]
-            let value = styles[Int(seed % 5)](fragments.text(upTo: 5))
-            let entry = Array("- key: /a\n  value: ".utf8) + value + Array("\n  version: 3\n".utf8)
-            guard let fields = SimpleYAML.fields(entry) else { continue }
-            taken += 1
-            let text = try TextFile.text(entry), root = try YAMLFile.compose(text)
-            let node = try #require(root?.sequence?.first?.mapping?["value"]?.scalar, "seed \(seed)")
-            guard let found = fields.first(where: { $0.name == Array("value".utf8) })?.value else { continue }
-            if case .text(let text) = found { #expect(String(decoding: text, as: UTF8.self) == node.string, "seed \(seed): \(String(decoding: entry, as: UTF8.self))") }
-            if case .bytes(let bytes) = found { #expect(Data(bytes) == Data(base64Encoded: node.string), "seed \(seed)") }
-        }
-        #expect(taken > 200)
-    }
-
     // MARK: Shells
 
     /// Takes the lines of a dump in the place of etcdctl, and notes its words and its input as hexadecimal digits. A word that begins like a flag is refused.

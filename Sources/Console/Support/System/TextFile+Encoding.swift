@@ -23,11 +23,11 @@ extension TextFile {
         }
 
         /// - Parameter bytes: whole characters, without the mark.
-        func decode(_ bytes: [UInt8]) throws(Fault) -> String {
+        func decode(_ bytes: ArraySlice<UInt8>) throws(Fault) -> String {
             guard isUTF16 else { return try Self.validated(bytes, as: UTF8.self, "this is not UTF-8") }
-            let units: [UInt16] = stride(from: 0, to: bytes.count, by: 2).map { index in
+            let units: [UInt16] = stride(from: bytes.startIndex, to: bytes.endIndex, by: 2).map { index in
                 // A lone surrogate is invalid, as is the half of a unit that it stands for.
-                index + 1 < bytes.count ? unit(bytes[index], bytes[index + 1]) : 0xd800
+                index + 1 < bytes.endIndex ? unit(bytes[index], bytes[index + 1]) : 0xd800
             }
             return try Self.validated(units, as: UTF16.self, "this is UTF-16, but damaged")
         }
@@ -37,7 +37,7 @@ extension TextFile {
         }
 
         private static func validated<Codec: Unicode.Encoding>(
-            _ units: [Codec.CodeUnit], as codec: Codec.Type, _ cause: String
+            _ units: some Sequence<Codec.CodeUnit>, as codec: Codec.Type, _ cause: String
         ) throws(Fault) -> String {
             if let text = String(validating: units, as: codec) { return text }
             var valid: [UInt8] = []
@@ -78,7 +78,7 @@ extension TextFile {
             if piece.count >= 2, UTF16.isLeadSurrogate(encoding.unit(piece[piece.count - 2], piece[piece.count - 1])) {
                 piece += try more(2)
             }
-            return Array(try encoding.decode(piece).utf8)
+            return Array(try encoding.decode(piece[...]).utf8)
         }
 
         private func more(_ count: Int) throws(Fault) -> [UInt8] {

@@ -52,9 +52,9 @@ package enum TextFile {
     /// The text of a whole file, without its byte order mark. Its lines end with LF.
     package static func text(_ bytes: [UInt8]) throws(Fault) -> String {
         let encoding = Encoding(bytes)
-        let text: String = try encoding.decode(Array(bytes.dropFirst(encoding.mark.count)))
+        let text: String = try encoding.decode(bytes.dropFirst(encoding.mark.count))
         try refuseZeros(at: text.utf8)
-        guard text.utf8.contains(0x0d) else { return text }
+        guard memchr(bytes, 0x0d, bytes.count) != nil else { return text }
         var lines = String.UnicodeScalarView()
         var before: Unicode.Scalar = " "
         for scalar in text.unicodeScalars {

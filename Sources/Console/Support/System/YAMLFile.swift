@@ -6,16 +6,15 @@ package enum YAMLFile {
     package static func compose(
         _ text: String, limitBytes: Int = TextFile.maxBytes
     ) throws(TextFile.Fault) -> YAMLNode? {
-        var anchors = YAMLAnchors()
-        return try compose(text, anchors: &anchors, limitBytes: limitBytes)
+        try checked(text, limitBytes: limitBytes) { () throws(YAMLComposer.Failure) in try YAMLComposer.document(text) }
     }
 
-    /// A part of a document, whose aliases may refer to earlier parts.
+    /// A part of a document, with the parameters of `YAMLComposer.document`.
     package static func compose(
-        _ text: String, anchors: inout YAMLAnchors, limitBytes: Int
+        _ text: String, anchors: inout YAMLAnchors, omissions: inout [YAMLOmission], limitBytes: Int
     ) throws(TextFile.Fault) -> YAMLNode? {
         try checked(text, limitBytes: limitBytes) { () throws(YAMLComposer.Failure) in
-            try YAMLComposer.document(text, anchors: &anchors)
+            try YAMLComposer.document(text, anchors: &anchors, omissions: &omissions)
         }
     }
 
@@ -23,8 +22,9 @@ package enum YAMLFile {
     /// A comment may follow a value, unless it begins between the quotes of a command.
     package static func composeSettings(_ text: String) throws(TextFile.Fault) -> YAMLNode? {
         var anchors = YAMLAnchors()
-        let root = try compose(text, anchors: &anchors, limitBytes: TextFile.maxBytes)
-        let dropped = YAMLOmission.all(in: text).first { $0.kind != .comment(splitsQuotes: false) }
+        var omissions: [YAMLOmission] = []
+        let root = try compose(text, anchors: &anchors, omissions: &omissions, limitBytes: TextFile.maxBytes)
+        let dropped = omissions.first { $0.kind != .comment(splitsQuotes: false) }
         guard let omission = dropped ?? anchors.endDocument() else { return root }
         throw TextFile.Fault(line: omission.mark.line, column: omission.mark.column, reason: omission.reason)
     }
@@ -42,7 +42,8 @@ package enum YAMLFile {
         guard text.utf8.count <= limitBytes else { throw TextFile.Fault(line: 1, reason: "longer than \(limitBytes >> 10) KB") }
         let root: YAMLNode?
         do { root = try document() } catch { throw explained(error, text) }
-        if let root {
+        // Only ASCII has the same length in both encodings, and it has no odd blanks.
+        if let root, text.utf8.count != text.utf16.count {
             var left = blankCheckLimit
             try refuseOddBlanks(root, &left)
         }

@@ -31,16 +31,21 @@ package struct YAMLComposer {
         case etcd
     }
 
-    private typealias Entry = (key: YAMLNode, value: YAMLNode)
+    private typealias Entry = YAMLNode.Mapping.Entry
 
-    static let depthLimit = 100
+    private static let depthLimit = 100
     /// Work counts the bytes of scalars, and this much for each node.
     private static let nodeWork = 16
+    /// A search among this many names costs less than a hash table, and most mappings have no more.
+    private static let searchedNames: Int = 8
 
     private let parser: YAMLParser
     private let maxDepth: Int
     private let dialect: Dialect
     private var anchors = YAMLAnchors()
+    /// Empty unless the caller needs the omissions.
+    private var source: [Unicode.Scalar] = []
+    private var omissions: [YAMLOmission] = []
     private var work = 0
     /// The greatest depth within the node that is being read.
     private var deepest = 0
@@ -48,116 +53,140 @@ package struct YAMLComposer {
     /// - Parameter maxDepth: each level takes a frame of the stack, here and in every reader.
     /// - Returns: nil if the text has no document.
     package static func document(_ text: String, maxDepth: Int = 100) throws(Failure) -> YAMLNode? {
-        var anchors = YAMLAnchors()
-        return try compose(text, maxDepth: maxDepth, dialect: .strict, anchors: &anchors)
+        var composer = YAMLComposer(parser: YAMLParser(text), maxDepth: maxDepth, dialect: .strict)
+        return try composer.root()
     }
 
-    /// - Parameter anchors: those of the earlier parts of the document. The text adds its own.
-    package static func document(_ text: String, anchors: inout YAMLAnchors) throws(Failure) -> YAMLNode? {
-        try compose(text, maxDepth: depthLimit, dialect: .strict, anchors: &anchors)
+    /// - Parameters:
+    ///   - anchors: those of the earlier parts of the document. The text adds its own.
+    ///   - omissions: is set to all but unused anchors, in the order of the text. After a failure: those before it.
+    package static func document(
+        _ text: String, anchors: inout YAMLAnchors, omissions: inout [YAMLOmission]
+    ) throws(Failure) -> YAMLNode? {
+        var composer = YAMLComposer(parser: YAMLParser(text), maxDepth: depthLimit, dialect: .strict)
+        composer.source = YAMLOmission.source(text)
+        // A copy of the tables for each part would make a long document quadratic.
+        swap(&composer.anchors, &anchors)
+        defer {
+            swap(&composer.anchors, &anchors)
+            omissions = composer.omissions
+        }
+        return try composer.root()
     }
 
     /// The first document, as etcd reads its settings: a later entry replaces an earlier one, also one from `<<`.
     package static func etcdDocument(_ text: String) throws(Failure) -> YAMLNode? {
-        var anchors = YAMLAnchors()
-        return try compose(text, maxDepth: depthLimit, dialect: .etcd, anchors: &anchors)
+        var composer = YAMLComposer(parser: YAMLParser(text), maxDepth: depthLimit, dialect: .etcd)
+        return try composer.root()
     }
 
-    private static func compose(
-        _ text: String, maxDepth: Int, dialect: Dialect, anchors: inout YAMLAnchors
-    ) throws(Failure) -> YAMLNode? {
-        try YAMLParser.with(text) { (parser) throws(Failure) in
-            var composer = YAMLComposer(parser: parser, maxDepth: maxDepth, dialect: dialect)
-            // A copy of the tables for each part would make a long document quadratic.
-            swap(&composer.anchors, &anchors)
-            defer { swap(&composer.anchors, &anchors) }
-            _ = try parser.next()
-            guard try parser.next().type == YAML_DOCUMENT_START_EVENT else { return nil }
-            let root = try composer.node(parser.next(), depth: 0)
-            _ = try parser.next()
-            if dialect == .etcd { return root }
-            let last = try parser.next()
-            guard last.type == YAML_STREAM_END_EVENT else { throw .syntax("but found another document", last.mark) }
-            return root
+    private mutating func root() throws(Failure) -> YAMLNode? {
+        try parser.next()
+        guard try parser.next() == YAML_DOCUMENT_START_EVENT else { return nil }
+        try parser.next()
+        let root = try node(depth: 0)
+        try parser.next()
+        if dialect == .etcd { return root }
+        guard try parser.next() == YAML_STREAM_END_EVENT else {
+            throw .syntax("but found another document", parser.mark)
         }
+        return root
     }
 
-    private mutating func node(_ first: YAMLParser.Event, depth: Int) throws(Failure) -> YAMLNode {
-        guard depth < maxDepth else { throw .syntax("nested too deeply", first.mark) }
-        if first.type == YAML_ALIAS_EVENT { return try alias(first, depth: depth) }
+    /// The node that begins with the parser's current event.
+    private mutating func node(depth: Int) throws(Failure) -> YAMLNode {
+        let mark: YAMLNode.Mark = parser.mark
+        guard depth < maxDepth else { throw .syntax("nested too deeply", mark) }
+        if parser.type == YAML_ALIAS_EVENT { return try alias(depth: depth) }
+        let scalar: YAMLNode.Scalar? = parser.scalar
+        let anchor: String? = parser.anchor
+        if let kind = YAMLOmission.kind(of: parser, scalar: scalar, in: source) {
+            omissions.append(YAMLOmission(kind: kind, mark: mark))
+        }
         let workBefore = work
         let deepestBefore = deepest
-        work += Self.nodeWork + (first.scalar?.string.utf8.count ?? 0)
+        work += Self.nodeWork + (scalar?.string.utf8.count ?? 0)
         deepest = depth
         let result: YAMLNode
-        if let scalar = first.scalar {
+        if let scalar {
             result = .scalar(scalar)
-        } else if first.type == YAML_SEQUENCE_START_EVENT {
+        } else if parser.type == YAML_SEQUENCE_START_EVENT {
             var items: [YAMLNode] = []
-            while case let event = try parser.next(), event.type != YAML_SEQUENCE_END_EVENT {
-                items.append(try node(event, depth: depth + 1))
-            }
-            result = .sequence(YAMLNode.Sequence(items: items, mark: first.mark))
+            while try parser.next() != YAML_SEQUENCE_END_EVENT { items.append(try node(depth: depth + 1)) }
+            result = .sequence(YAMLNode.Sequence(items: items, mark: mark))
         } else {
-            result = .mapping(YAMLNode.Mapping(entries: try entries(depth: depth + 1), mark: first.mark))
+            result = .mapping(YAMLNode.Mapping(entries: try entries(depth: depth + 1), mark: mark))
         }
-        if let anchor = first.anchor {
+        if let anchor {
             anchors.define(anchor, as: .init(node: result, work: work - workBefore, height: deepest - depth))
         }
         deepest = max(deepest, deepestBefore)
         return result
     }
 
-    private mutating func alias(_ event: YAMLParser.Event, depth: Int) throws(Failure) -> YAMLNode {
-        let known: YAMLAnchors.Anchored = try anchors.resolve(event.anchor ?? "", at: event.mark)
+    private mutating func alias(depth: Int) throws(Failure) -> YAMLNode {
+        let known: YAMLAnchors.Anchored = try anchors.resolve(parser.anchor ?? "", at: parser.mark)
         work += known.work
         deepest = max(deepest, depth + known.height)
-        guard deepest < maxDepth else { throw .syntax("nested too deeply", event.mark) }
+        guard deepest < maxDepth else { throw .syntax("nested too deeply", parser.mark) }
         return known.node
     }
 
-    /// A mapping's own entries take precedence over merged ones, wherever they are.
     private mutating func entries(depth: Int) throws(Failure) -> [Entry] {
         var entries: [Entry] = []
-        // By bytes, since Swift takes two spellings of one accented letter for equal, and etcd does not.
-        var places: [[UInt8]: (index: Int, isOwn: Bool)] = [:]
-        while case let event = try parser.next(), event.type != YAML_MAPPING_END_EVENT {
-            let key = try node(event, depth: depth)
-            let start = try parser.next()
-            let value = try node(start, depth: depth)
-            let isOwn: Bool = !Self.isMerge(key)
-            for entry in isOwn ? [(key, value)] : try Self.merged(value, start) {
-                guard let name = entry.key.string else {
-                    if dialect == .etcd { throw .syntax("found a name that is not text", entry.key.mark) }
-                    entries.append(entry)
-                    continue
+        entries.reserveCapacity(Self.searchedNames)
+        var places: [[UInt8]: Int] = [:]
+        while try parser.next() != YAML_MAPPING_END_EVENT {
+            let key = try node(depth: depth)
+            let isList: Bool = try parser.next() == YAML_SEQUENCE_START_EVENT
+            let start: YAMLNode.Mark = parser.mark
+            let value = try node(depth: depth)
+            guard Self.isMerge(key) else {
+                try add(Entry(key: key, value: value), to: &entries, &places)
+                continue
+            }
+            // The first mapping of a list wins, so its entries come last.
+            for part in isList ? value.items.reversed() : [value] {
+                guard let mapping = part.mapping else {
+                    throw .syntax("<< needs a mapping or a list of mappings", start)
                 }
-                let earlier = places[Array(name.utf8)]
-                if let earlier, earlier.isOwn, dialect == .strict {
-                    guard isOwn else { continue }
-                    throw .repeatedKey(name, first: entries[earlier.index].key.mark, second: key.mark)
+                for (key, value) in mapping {
+                    try add(Entry(key: key, value: value, isMerged: true), to: &entries, &places)
                 }
-                places[Array(name.utf8)] = (index: earlier?.index ?? entries.count, isOwn: isOwn)
-                if let earlier { entries[earlier.index] = entry } else { entries.append(entry) }
             }
         }
         return entries
+    }
+
+    /// A mapping's own entries take precedence over merged ones, wherever they are. Names are compared by their bytes,
+    /// since Swift takes two spellings of one accented letter for equal, and etcd does not.
+    /// - Parameter places: the indices of the names behind the first `searchedNames` entries.
+    private func add(_ entry: Entry, to entries: inout [Entry], _ places: inout [[UInt8]: Int]) throws(Failure) {
+        guard let name = entry.key.string else {
+            if dialect == .etcd { throw .syntax("found a name that is not text", entry.key.mark) }
+            return entries.append(entry)
+        }
+        let searched: Int? = entries.indices.prefix(Self.searchedNames).first { entries[$0].key.hasBytes(of: name) }
+        guard let earlier = searched ?? (places.isEmpty ? nil : places[Array(name.utf8)]) else {
+            if entries.count >= Self.searchedNames { places[Array(name.utf8)] = entries.count }
+            return entries.append(entry)
+        }
+        if dialect == .etcd || entries[earlier].isMerged {
+            entries[earlier] = entry
+        } else if !entry.isMerged {
+            throw .repeatedKey(name, first: entries[earlier].key.mark, second: entry.key.mark)
+        }
     }
 
     private static func isMerge(_ key: YAMLNode) -> Bool {
         guard let scalar = key.scalar, scalar.string == "<<" else { return false }
         return scalar.tag.map { $0 == "tag:yaml.org,2002:merge" } ?? scalar.isPlain
     }
+}
 
-    /// The entries behind `<<`. The first mapping of a list wins, so its entries come last.
-    private static func merged(_ value: YAMLNode, _ start: YAMLParser.Event) throws(Failure) -> [Entry] {
-        var entries: [Entry] = []
-        for part in start.type == YAML_SEQUENCE_START_EVENT ? value.items.reversed() : [value] {
-            guard let mapping = part.mapping else {
-                throw .syntax("<< needs a mapping or a list of mappings", start.mark)
-            }
-            entries += mapping.entries
-        }
-        return entries
+extension YAMLNode {
+    fileprivate func hasBytes(of text: String) -> Bool {
+        guard case .scalar(let scalar) = self else { return false }
+        return scalar.string.utf8.count == text.utf8.count && scalar.string.utf8.elementsEqual(text.utf8)
     }
 }

@@ -2,7 +2,7 @@ extension YAMLNode {
     /// Each entry of a mapping or a sequence as a collection of its own, as if its first line were that of a text.
     package var parts: [(node: YAMLNode, line: Int)] {
         let entries: [YAMLNode] =
-            mapping?.map { .mapping(Mapping(entries: [$0], mark: $0.key.mark)) }
+            mapping?.entries.map { .mapping(Mapping(entries: [$0], mark: $0.key.mark)) }
             ?? items.map { .sequence(Sequence(items: [$0], mark: $0.mark)) }
         return entries.map { entry in
             let line: Int = entry.mark.line
@@ -18,7 +18,7 @@ extension YAMLNode {
         case .sequence(let items):
             return .sequence(Sequence(items: items.map { $0.moved(move) }, mark: move(mark)))
         case .mapping(let fields):
-            let entries = fields.map { (key: $0.key.moved(move), value: $0.value.moved(move)) }
+            let entries = fields.map { Mapping.Entry(key: $0.key.moved(move), value: $0.value.moved(move)) }
             return .mapping(Mapping(entries: entries, mark: move(mark)))
         }
     }

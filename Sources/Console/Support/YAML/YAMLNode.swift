@@ -35,12 +35,20 @@ package enum YAMLNode: Sendable {
 
     /// The entries in the order of the file.
     package struct Mapping: RandomAccessCollection, Sendable {
-        var entries: [(key: YAMLNode, value: YAMLNode)]
+        /// Not a tuple, which the runtime would copy field by field.
+        struct Entry {
+            var key: YAMLNode
+            var value: YAMLNode
+            /// It comes from `<<`.
+            var isMerged: Bool = false
+        }
+
+        var entries: [Entry]
         var mark: Mark
 
         package var startIndex: Int { 0 }
         package var endIndex: Int { entries.count }
-        package subscript(index: Int) -> (key: YAMLNode, value: YAMLNode) { entries[index] }
+        package subscript(index: Int) -> (key: YAMLNode, value: YAMLNode) { (entries[index].key, entries[index].value) }
         package subscript(name: String) -> YAMLNode? { entries.first { $0.key.string == name }?.value }
     }
 
@@ -62,8 +70,9 @@ package enum YAMLNode: Sendable {
 
     package var isNull: Bool {
         guard let scalar else { return false }
-        return scalar.tag.map { $0 == "tag:yaml.org,2002:null" }
-            ?? (scalar.isPlain && ["", "~", "null", "Null", "NULL"].contains(scalar.string))
+        if let tag = scalar.tag { return tag == "tag:yaml.org,2002:null" }
+        guard scalar.isPlain, scalar.string.utf8.count <= 4 else { return false }
+        return ["", "~", "null", "Null", "NULL"].contains(scalar.string)
     }
 
     /// `null`, or `|` without lines below it.

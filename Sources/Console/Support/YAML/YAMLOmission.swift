@@ -1,5 +1,3 @@
-import CQuarterdeckYAML
-
 /// Text that YAML takes for syntax, although a person may have meant it as part of a value.
 package struct YAMLOmission: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
@@ -34,37 +32,27 @@ package struct YAMLOmission: Hashable, Sendable {
         }
     }
 
-    /// All omissions but unused anchors before the first syntax error, in the order of the text.
-    package static func all(in text: String) -> [YAMLOmission] {
-        guard text.utf8.contains(where: signs.contains) else { return [] }
-        let source = Array(text.unicodeScalars)
-        return YAMLParser.with(text) { parser in
-            var found: [YAMLOmission] = []
-            var depth = 0
-            while depth <= YAMLComposer.depthLimit, let event = try? parser.next() {
-                if event.type == YAML_STREAM_END_EVENT { break }
-                if [YAML_MAPPING_START_EVENT, YAML_SEQUENCE_START_EVENT].contains(event.type) { depth += 1 }
-                if [YAML_MAPPING_END_EVENT, YAML_SEQUENCE_END_EVENT].contains(event.type) { depth -= 1 }
-                if let kind = kind(of: event, in: source) { found.append(YAMLOmission(kind: kind, mark: event.mark)) }
-            }
-            return found
-        }
+    /// The text for `kind`. Empty if it has neither a comment nor a line separator, which begins with 0xC2 or 0xE2.
+    static func source(_ text: String) -> [Unicode.Scalar] {
+        var text: String = text
+        let isNeeded: Bool = text.withUTF8 { $0.contains { $0 == UInt8(ascii: "#") || $0 == 0xc2 || $0 == 0xe2 } }
+        return isNeeded ? Array(text.unicodeScalars) : []
     }
 
-    /// Each omission has one of these bytes. The last two begin the line separators.
-    private static let signs = Array("!&#|>".utf8) + [0xc2, 0xe2]
     /// Programs write these tags, and they leave the value whole.
     private static let typeTags = Set(
         ["str", "binary", "int", "float", "bool", "timestamp", "map", "seq"].map { "tag:yaml.org,2002:" + $0 })
 
-    private static func kind(of event: YAMLParser.Event, in source: [Unicode.Scalar]) -> Kind? {
+    /// The omission of the parser's current event. Unused anchors are not found here.
+    static func kind(of event: YAMLParser, scalar: YAMLNode.Scalar?, in source: [Unicode.Scalar]) -> Kind? {
         if let tag = event.tag, !typeTags.contains(tag) { return .tag }
-        guard let scalar = event.scalar else { return nil }
+        guard let scalar else { return nil }
         if scalar.isPlain, scalar.string.isEmpty, scalar.tag != nil { return .tag }
         if scalar.isPlain, scalar.string.isEmpty, event.anchor != nil { return .anchor }
         let span = event.span.clamped(to: source.indices)
         if span.contains(where: { changesText(at: $0, in: source) }) { return .lineSeparator }
         if scalar.isBlock { return scalar.string.isEmpty ? .emptyBlock : nil }
+        if source.isEmpty { return nil }
 
         let rest = source[span.upperBound...].drop { $0 == " " || $0 == "\t" }
         let start = source[..<span.lowerBound].lastIndex { $0 != " " && $0 != "\t" } ?? 0
@@ -96,7 +84,7 @@ package struct YAMLOmission: Hashable, Sendable {
     }
 
     private static func isLineSeparator(_ scalar: Unicode.Scalar) -> Bool {
-        [0x85, 0x2028, 0x2029].contains(scalar.value)
+        scalar.value == 0x85 || scalar.value == 0x2028 || scalar.value == 0x2029
     }
 
     private static func openQuote(in text: ArraySlice<Unicode.Scalar>) -> Unicode.Scalar? {

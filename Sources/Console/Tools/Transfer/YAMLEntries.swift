@@ -14,6 +14,8 @@ struct YAMLEntries {
     }
 
     static let limitBytes: Int = RecordIntake.valueLimitBytes
+    /// A line with this capacity rarely grows, also when it becomes the start of an entry.
+    private static let usualBytes: Int = 256
     /// The first bytes of lines that are not indented, and yet belong to the entry above.
     private static let continuations: [UInt8] = Array("\t\n\r#]}".utf8)
 
@@ -92,6 +94,7 @@ struct YAMLEntries {
     private mutating func readLine() throws(RecordFault) -> ([UInt8], Int)? {
         let number = input.line
         var line: [UInt8] = []
+        line.reserveCapacity(Self.usualBytes)
         guard try input.take(until: { $0 == 10 }, into: &line, limit: Self.limitBytes) else {
             if line.isEmpty { return nil }
             // YAML ends a last line of blanks with the file, but libyaml does not.

@@ -69,21 +69,20 @@ final class YAMLRecords: RecordSource {
     /// - Returns: nil if the entry has no key, or has put its keys into `pending`, `parts` or `merged`.
     private func record(in entry: YAMLEntries.Entry) throws(RecordFault) -> TransferRecord? {
         let line: Int = entry.line
-        if !isMap, section == nil || section == "keys", let fields = SimpleYAML.fields(entry.bytes) {
-            self.line = line
-            return try key(fields.map { (String(decoding: $0.name, as: UTF8.self), $0.value, line) }, line)
-        }
         let node: YAMLNode
         let verbatim: String?
         do throws(TextFile.Fault) {
             let text: String = try TextFile.text(entry.bytes)
             commentLines = []
             verbatim = entry.isMerge || entry.isFlow ? nil : verbatimValue(in: text)
-            if verbatim == nil { try checkOmissions(text, line, isFlow: entry.isFlow) }
             anchors.beginPart(at: line, keepsText: verbatim != nil)
-            guard let root = try YAMLFile.compose(text, anchors: &anchors, limitBytes: YAMLEntries.limitBytes) else {
-                return nil
+            var omissions: [YAMLOmission] = []
+            let root = Result { () throws(TextFile.Fault) in
+                try YAMLFile.compose(text, anchors: &anchors, omissions: &omissions, limitBytes: YAMLEntries.limitBytes)
             }
+            // An omission may be the cause of a syntax error behind it.
+            if verbatim == nil { try check(omissions, in: text, line, isFlow: entry.isFlow) }
+            guard let root = try root.get() else { return nil }
             node = root
         } catch { throw RecordFault(error.reason, line: line + (error.line ?? 1) - 1) }
         if entry.isFlow, !isMap || node.mapping != nil {
@@ -132,8 +131,9 @@ final class YAMLRecords: RecordSource {
             offersNesting && value.scalar == nil || nested != nil && value.lacksValue
         }
         if isMap { return entry.mapping.flatMap { $0.count == 1 && isNested($0[0].value) ? $0[0] : nil } }
-        guard section == nil || section == "keys", entry.items.count == 1, entry.items[0].mapping?.count == 2,
-            let key = entry.items[0]["key"], let value = entry.items[0]["value"], isNested(value)
+        guard section == nil || section == "keys", case .sequence(let items) = entry, items.count == 1,
+            case .mapping(let fields) = items[0], fields.count == 2,
+            let key = fields["key"], let value = fields["value"], isNested(value)
         else { return nil }
         return (key: key, value: value)
     }
@@ -158,16 +158,21 @@ final class YAMLRecords: RecordSource {
     /// The text of a value for `--nested value`, with its comments, tags and anchors.
     /// nil: the entry has no such value, or its text would not be complete without the rest of the file.
     private func verbatimValue(in entry: String) -> String? {
-        guard nested == .value, let node = try? YAMLFile.compose(entry, limitBytes: YAMLEntries.limitBytes),
+        guard nested == .value else { return nil }
+        var (anchors, omissions) = (YAMLAnchors(), [YAMLOmission]())
+        let limit: Int = YAMLEntries.limitBytes
+        guard let node = try? YAMLFile.compose(entry, anchors: &anchors, omissions: &omissions, limitBytes: limit),
             let value = nestedValue(in: node)?.value, value.scalar == nil,
-            YAMLOmission.all(in: entry).allSatisfy({ $0.mark > value.mark })
+            omissions.allSatisfy({ $0.mark > value.mark })
         else { return nil }
         return NestedValues.text(of: value, in: entry)
     }
 
     /// A comment may be intended, so it is a doubt. Other omissions are faults.
-    private func checkOmissions(_ entry: String, _ line: Int, isFlow: Bool) throws(TextFile.Fault) {
-        for omission in YAMLOmission.all(in: entry) {
+    private func check(
+        _ omissions: [YAMLOmission], in entry: String, _ line: Int, isFlow: Bool
+    ) throws(TextFile.Fault) {
+        for omission in omissions {
             // The intake names the keys that lack a value.
             if omission.kind == .emptyBlock, nested != nil { continue }
             guard omission.isComment else { throw TextFile.Fault(omission.reason, line: omission.mark.line) }
@@ -192,13 +197,7 @@ final class YAMLRecords: RecordSource {
                 return nil
             }
             if section == "other_revisions" { return nil }
-            var scalars: [(String, RecordIntake.Field, Int)] = []
-            for (name, value) in fields {
-                let word = name.scalar?.string ?? "", place = line + max(0, (name.mark.line) - 1)
-                let scalar = word == "key" || word == "value" ? try field(value, word == "key" ? "a key" : "the value", line) : .text(Array((value.scalar?.string ?? "").utf8))
-                scalars.append((word, scalar, place))
-            }
-            return try key(scalars, line)
+            return try key(fields, line)
         case .mapping(let fields):
             if isMap, fields.count != 1 { throw RecordFault("write each name on a line of its own", line: line) }
             for (name, value) in fields {
@@ -248,21 +247,22 @@ final class YAMLRecords: RecordSource {
         }
     }
 
-    /// - Parameter fields: with the line of each.
-    private func key(_ fields: [(name: String, value: RecordIntake.Field, line: Int)], _ line: Int) throws(RecordFault) -> TransferRecord {
+    private func key(_ fields: YAMLNode.Mapping, _ line: Int) throws(RecordFault) -> TransferRecord {
         var record = TransferRecord([], [])
         var key: RecordIntake.Field?, found: RecordIntake.Field?
-        for field in fields {
-            func number() -> Int64? { Int64(String(decoding: field.value.bytes, as: UTF8.self)) }
-            switch field.name {
-            case "key": key = field.value
-            case "value": found = field.value
-            case "created": record.createRevision = number() ?? 0
-            case "revision": record.modRevision = number() ?? 0
-            case "version": record.version = number() ?? 0
-            case "lease": record.lease = LeaseID(Int64(bitPattern: Hexadecimal.number(field.value.bytes) ?? 0))
-            case "lease_ttl": record.leaseSeconds = number()
-            default: throw RecordFault("\(Shown.text(Array(field.name.utf8))) is unknown; an entry has key and value", line: field.line)
+        for (name, value) in fields {
+            let word: String = name.string ?? ""
+            switch word {
+            case "key": key = try field(value, "a key", line)
+            case "value": found = try field(value, "the value", line)
+            case "created": record.createRevision = Int64(value.string ?? "") ?? 0
+            case "revision": record.modRevision = Int64(value.string ?? "") ?? 0
+            case "version": record.version = Int64(value.string ?? "") ?? 0
+            case "lease": record.lease = LeaseID(Int64(bitPattern: Hexadecimal.number((value.string ?? "").utf8) ?? 0))
+            case "lease_ttl": record.leaseSeconds = Int64(value.string ?? "")
+            default:
+                let place: Int = line + name.mark.line - 1
+                throw RecordFault("\(Shown.text(Array(word.utf8))) is unknown; an entry has key and value", line: place)
             }
         }
         guard let key else { throw RecordFault("an entry without a key", line: line) }
