@@ -180,7 +180,9 @@ let console = [
     cModule("Console/Support/CNcurses", ["CProcesses"], links: ["ncursesw", "tinfo"]),
     cModule("Console/Support/CResolver", links: ["resolv"]),
     module("Console/Support/KeyIndex", ["Base", "Algorithms"], settings: core + alwaysOptimized),
-    module("Console/Model", ["Auth", "Base", "Client", "Faults", "Frames", "KeyIndex", "Ledger", "Algorithms"]),
+    module(
+        "Console/Model",
+        ["Auth", "Base", "Client", "Faults", "Frames", "KeyIndex", "Ledger", "Platform", "Algorithms"]),
     module("Console/MemberLogs", ["Base", "Ledger", "Model", "Platform", "Algorithms"]),
     module("Console/Monitoring", ["Base", "Client", "Ledger", "MemberLogs", "Model", "Algorithms"]),
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
@@ -188,7 +190,7 @@ let console = [
     module("Console/Shop", ["Client"]),
     module("Console/Incidents", ["Base", "MemberLogs", "Model", "Monitoring"]),
     module(
-        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "YAML"],
+        "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "Platform", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
     module("Console/Support/System", ["CIncluded", "CProcesses", "Platform", "YAML"]),
     module("Console/Support/Launch", ["Platform", "System"]),

@@ -127,15 +127,15 @@ struct LogEnvelope: Equatable {
         label = name.allSatisfy(\.isNumber) ? "" : String(name)
     }
 
-    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-
     /// `2026-12-23T02:33:53Z`, `Wed 2026-12-23 02:33:53 UTC` or `Dec 23 02:33:53`, and the words that it takes.
     private static func time(in words: [String]) -> (Moment, Range<Int>)? {
         for (place, word) in words.enumerated() {
             let rest = words[(place + 1)...]
             if word.contains("T"), let at = LogTime.moment(word) { return (at, place..<place + 1) }
             guard let next = rest.first else { break }
-            if let month = months.firstIndex(of: word), let day = Int32(next), let time = rest.dropFirst().first {
+            if let month = UTCTime.monthNames.firstIndex(of: word), let day = Int32(next),
+                let time = rest.dropFirst().first
+            {
                 return LogTime.latest(month: Int32(month) + 1, day: day, time: time[...]).map {
                     ($0, place..<place + 3)
                 }

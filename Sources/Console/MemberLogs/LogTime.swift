@@ -10,28 +10,7 @@ enum LogTime {
         if !text.contains("-"), let seconds = Double(text), (1e9..<1e10).contains(seconds) {
             return Moment(microseconds: Int64(seconds * 1e6))
         }
-        let bytes = Array(text.utf8)
-        func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }
-        func number(at start: Int, _ count: Int = 2) -> Int64? {
-            let digits = bytes.dropFirst(start).prefix(count)
-            return digits.count == count && digits.allSatisfy(isDigit)
-                ? digits.reduce(0) { 10 * $0 + Int64($1 - 48) } : nil
-        }
-        guard let year = number(at: 0, 4), let month = number(at: 5), let day = number(at: 8),
-            let hour = number(at: 11), let minute = number(at: 14), let second = number(at: 17),
-            let date = CivilDate(year: year, month: month, day: day)
-        else { return nil }
-        let hasFraction = bytes.dropFirst(19).first == UInt8(ascii: ".")
-        let digits = hasFraction ? bytes.dropFirst(20).prefix(while: isDigit) : []
-        let fraction: Int64 = (0..<6).reduce(0) { 10 * $0 + Int64((digits.dropFirst($1).first ?? 48) - 48) }
-        let zone = hasFraction ? 20 + digits.count : 19
-        var offsetMinutes: Int64 = 0
-        if let sign = bytes.dropFirst(zone).first, "+-".utf8.contains(sign), let hours = number(at: zone + 1) {
-            let minutes = number(at: zone + 3) ?? number(at: zone + 4) ?? 0
-            offsetMinutes = (hours * 60 + minutes) * (sign == UInt8(ascii: "-") ? -1 : 1)
-        }
-        let seconds = date.unixSeconds + (hour * 60 + minute - offsetMinutes) * 60 + second
-        return Moment(microseconds: seconds * 1_000_000 + fraction)
+        return UTCTime(iso: text).map { Moment(microseconds: $0.seconds * 1_000_000 + $0.nanoseconds / 1_000) }
     }
 
     /// - Parameters:

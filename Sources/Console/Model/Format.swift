@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckPlatform
 
 /// Numbers, sizes, times and bytes as text for people. Each text takes few and predictable columns.
 package enum Format {
@@ -103,7 +104,8 @@ package enum Format {
     /// `2025-11-23T18:42:07.114Z`, for files.
     package static func iso(_ moment: Moment) -> String {
         let seconds = (moment.milliseconds - floorMod(moment.milliseconds, 1_000)) / 1_000
-        return "\(CivilDate(unixSeconds: seconds).text)T\(stamp(moment, zone: 0))Z"
+        let nanoseconds: Int64 = floorMod(moment.milliseconds, 1_000) * 1_000_000
+        return UTCTime(seconds: seconds, nanoseconds: nanoseconds).isoText(fractionDigits: 3)
     }
 
     private static func daySeconds(_ moment: Moment, _ zone: ZoneRules) -> Int {

@@ -5,27 +5,6 @@ import Testing
 
 /// The small formats inside objects.
 @Suite struct FormatTests {
-    @Test(
-        arguments: [
-            (0, "1970-01-01T00:00:00Z"), (951_782_400, "2000-02-29T00:00:00Z"), (-1, "1969-12-31T23:59:59Z"), (1_784_866_189, "2026-07-24T04:09:49Z"),
-            (4_107_542_399, "2100-02-28T23:59:59Z"),
-            (4_107_542_400, "2100-03-01T00:00:00Z"), (-62_135_596_800, "0001-01-01T00:00:00Z"), (253_402_300_799, "9999-12-31T23:59:59Z"),
-        ] as [(Int64, String)]) func timesAreThoseOfTheCalendar(_ seconds: Int64, _ text: String)
-    {
-        #expect(Timestamp(seconds: seconds).text(withMicroseconds: false) == text)
-        #expect(Timestamp(text) == Timestamp(seconds: seconds))
-    }
-
-    @Test func timesAreReadWithFractionAndZone() {
-        #expect(Timestamp("2026-07-24T06:09:49.123456+02:00") == Timestamp(seconds: 1_784_866_189, nanoseconds: 123_456_000))
-        #expect(Timestamp(seconds: 1_784_866_189, nanoseconds: 123_456_000).text(withMicroseconds: true) == "2026-07-24T04:09:49.123456Z")
-        for wrong in [
-            "", "2026-07-24", "2026-02-29T00:00:00Z", "2026-07-24T24:00:00Z", "2026-07-24T04:09:49", "2026-07-24T04:09:49+0200", "2026-07-24T04:09:49.Z", "x026-07-24T04:09:49Z",
-        ] {
-            #expect(Timestamp(wrong) == nil, "\(wrong)")
-        }
-    }
-
     /// RFC 4648, section 10.
     @Test(arguments: [("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="), ("foobar", "Zm9vYmFy")])
     func base64IsThatOfTheStandard(_ text: String, _ encoded: String) {

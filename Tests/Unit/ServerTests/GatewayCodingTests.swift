@@ -180,14 +180,6 @@ import Testing
         #expect(try json(PBDefragmentResponse(), .headerOnly("DefragmentResponse")) == "{}")
         #expect(try json(PBHashResponse.with { $0.hash = 4_000_000_000 }, .hashResponse) == #"{"hash":4000000000}"#)
     }
-
-    @Test func datesAreTheOnesOfHTTP() {
-        #expect(HTTPDate.text(unixSeconds: 784_111_777) == "Sun, 06 Nov 1994 08:49:37 GMT")
-        #expect(HTTPDate.text(unixSeconds: 951_782_399) == "Mon, 28 Feb 2000 23:59:59 GMT")
-        #expect(HTTPDate.text(unixSeconds: 951_782_400) == "Tue, 29 Feb 2000 00:00:00 GMT")
-        #expect(HTTPDate.text(unixSeconds: 4_107_542_400) == "Mon, 01 Mar 2100 00:00:00 GMT")
-        #expect(HTTPDate.text(unixSeconds: 0) == "Thu, 01 Jan 1970 00:00:00 GMT")
-    }
 }
 
 /// The declarations of Protos/*.proto, as far as this test needs them.

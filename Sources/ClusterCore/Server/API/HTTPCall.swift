@@ -2,6 +2,7 @@ import Base
 import NIOCore
 import NIOHTTP1
 import QuarterdeckGatewayJSON
+import QuarterdeckPlatform
 import QuarterdeckWire
 import Replica
 
@@ -249,7 +250,7 @@ final class HTTPCall {
             all.add(name: "Access-Control-Allow-Origin", value: allowedOrigin)
         }
         for (name, value) in headers { all.add(name: name, value: value) }
-        all.add(name: "Date", value: HTTPDate.text(unixSeconds: loop.unixSeconds))
+        all.add(name: "Date", value: UTCTime(seconds: loop.unixSeconds).httpText)
         if let length { all.add(name: "Content-Length", value: String(length)) }
         carrier.writeHead(of: self, status, all, length: length)
     }

@@ -93,17 +93,3 @@ struct HTTPTarget {
         return String(decoding: out, as: UTF8.self)
     }
 }
-
-/// The date of an answer. (RFC 9110 §5.6.7)
-enum HTTPDate {
-    private static let days = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
-    private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-
-    static func text(unixSeconds: Int64) -> String {
-        let (day, second) = unixSeconds.quotientAndRemainder(dividingBy: 86_400)
-        let date = CivilDate(unixSeconds: unixSeconds)
-        func two(_ number: Int64) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(days[Int(day % 7)]), \(two(date.day)) \(months[Int(date.month - 1)]) \(date.year) "
-            + "\(two(second / 3_600)):\(two(second / 60 % 60)):\(two(second % 60)) GMT"
-    }
-}

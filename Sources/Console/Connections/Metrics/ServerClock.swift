@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckPlatform
 
 /// The time in a response of an HTTP server, in whole seconds, with the time of the request here.
 struct ServerTime: Hashable, Sendable {
@@ -7,22 +8,19 @@ struct ServerTime: Hashable, Sendable {
     var asked: Moment
     var answered: Moment
 
+    /// The years from 1970 to 2100.
+    private static let plausibleSeconds: Range<Int64> = 0..<4_133_980_800
+
     init(seconds: Int64, asked: Moment, answered: Moment) {
         self.seconds = seconds
         self.asked = asked
         self.answered = answered
     }
 
-    /// - Parameter date: `Sun, 06 Nov 1994 08:49:37 GMT`. (RFC 9110, 5.6.7; the older forms are not sent any more.)
+    /// - Parameter date: the response's `Date` header.
     init?(_ date: String, asked: Moment, answered: Moment) {
-        let words = date.split(separator: " ")
-        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-        guard words.count == 6, words[5] == "GMT", let day = Int64(words[1]), let month = months.firstIndex(of: String(words[2])), let year = Int64(words[3]) else { return nil }
-        let clock = words[4].split(separator: ":").compactMap { Int64($0) }
-        guard clock.count == 3, (1970...2100).contains(year), (0...23).contains(clock[0]), (0...59).contains(clock[1]), (0...60).contains(clock[2])
-        else { return nil }
-        guard let midnight = CivilDate(year: year, month: Int64(month + 1), day: day)?.unixSeconds else { return nil }
-        self.init(seconds: midnight + clock[0] * 3_600 + clock[1] * 60 + clock[2], asked: asked, answered: answered)
+        guard let time = UTCTime(http: date), ServerTime.plausibleSeconds.contains(time.seconds) else { return nil }
+        self.init(seconds: time.seconds, asked: asked, answered: answered)
     }
 }
 

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckPlatform
 
 /// Makes a tree of a protobuf message: with names where the table has them, by number where it has not.
 struct MessageReader {
@@ -32,8 +33,11 @@ struct MessageReader {
         case .list: return .list(values(definition.fields[0].type, fields.map(\.content), depth: depth) ?? [])
         case .time, .microTime:
             if bytes.isEmpty { return .null }
-            guard let seconds = number(1), let nanoseconds = number(2), Timestamp.seconds.contains(seconds), (0..<1_000_000_000).contains(nanoseconds) else { return nil }
-            return .text(Timestamp(seconds: seconds, nanoseconds: nanoseconds).text(withMicroseconds: definition.form == .microTime))
+            guard let seconds = number(1), let nanoseconds = number(2), UTCTime.validSeconds.contains(seconds),
+                (0..<1_000_000_000).contains(nanoseconds)
+            else { return nil }
+            let time = UTCTime(seconds: seconds, nanoseconds: nanoseconds)
+            return .text(time.isoText(fractionDigits: definition.form == .microTime ? 6 : 0))
         case .quantity: return payload(1).flatMap { String(validating: $0, as: UTF8.self) }.map { .text($0) }
         case .intOrString:
             if number(1) == 1 { return .text(payload(3).map { String(decoding: $0, as: UTF8.self) } ?? "") }
@@ -169,4 +173,9 @@ struct MessageReader {
             return isText ? .text(text ?? "") : .text("base64 " + Base64.text(bytes))
         }
     }
+}
+
+extension UTCTime {
+    /// The times of Kubernetes are from year 1 to 9999.
+    static let validSeconds: ClosedRange<Int64> = -62_135_596_800...253_402_300_799
 }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckPlatform
 
 /// Makes the protobuf message that an API server would store of what a person wrote.
 ///
@@ -231,12 +232,14 @@ struct MessageWriter {
     private func time(_ node: WrittenNode?, withMicroseconds: Bool) throws(WritingFault) -> [UInt8] {
         guard let node, !node.isNull else { return [] }
         let text = try self.text(node, "the time")
-        guard let time = Timestamp(text), Timestamp.seconds.contains(time.seconds) else { throw WritingFault(node.line, "\(text) is no time such as 2026-07-24T04:09:49Z") }
+        guard let time = UTCTime(rfc3339: text), UTCTime.validSeconds.contains(time.seconds) else {
+            throw WritingFault(node.line, "\(text) is no time such as 2026-07-24T04:09:49Z")
+        }
         guard time.nanoseconds % (withMicroseconds ? 1_000 : 1_000_000_000) == 0 else {
             throw WritingFault(node.line, "\(text): only \(withMicroseconds ? "microseconds" : "whole seconds") are stored")
         }
         // The first second of year 1 is Go's word for no time.
-        if time == Timestamp(seconds: Timestamp.seconds.lowerBound) { return [] }
+        if time == UTCTime(seconds: UTCTime.validSeconds.lowerBound) { return [] }
         var bytes: [UInt8] = []
         Wire.append(1, varint: UInt64(bitPattern: time.seconds), to: &bytes)
         Wire.append(2, varint: UInt64(bitPattern: time.nanoseconds), to: &bytes)
