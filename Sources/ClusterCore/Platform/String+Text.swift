@@ -14,6 +14,9 @@ extension StringProtocol {
         return String(scalars)
     }
 
+    /// The part behind `://`, or the whole text if it has no scheme.
+    package var withoutScheme: SubSequence { self[(firstRange(of: "://")?.upperBound ?? startIndex)...] }
+
     /// With each `%XX` of a URL replaced by its byte. nil: an escape is incomplete, or the result is not UTF-8.
     package var percentDecoded: String? {
         var bytes: [UInt8] = [], rest = Array(utf8)[...]

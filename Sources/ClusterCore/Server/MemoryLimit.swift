@@ -30,7 +30,7 @@ enum MemoryLimit {
             for depth in 0...path.count {
                 let folder = path.prefix(depth).map { "/" + $0 }.joined()
                 // Without a limit, version 2 has "max" there.
-                if let text = read("/sys/fs/cgroup\(root)\(folder)/\(file)"), let limit = Int(NodeURL.trimmed(text)) {
+                if let text = read("/sys/fs/cgroup\(root)\(folder)/\(file)"), let limit = Int(text.trimmed) {
                     lowest = min(lowest, limit)
                 }
             }

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckCrypto
+import QuarterdeckPlatform
 import Replica
 
 /// A URL that a node listens on or tells others: scheme, host and port. With `unix` and `unixs` the host is the path of a socket's file, and the port
@@ -16,42 +17,39 @@ public struct NodeURL: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// As people write it: blanks around it and a slash at its end do not count, nor does the case of the scheme.
-    /// - Throws: `NodeError.configuration` with the offending text.
+    /// - Throws: `NodeError.configuration` with the offending text and etcd's reason.
     public init(parsing text: String) throws(NodeError) {
-        let text = NodeURL.trimmed(text)
+        let text: String = text.trimmed
+        func wrong(_ reason: String) -> NodeError { .configuration("URL \"\(text)\": \(reason)") }
         guard let separator = text.firstRange(of: "://") else {
-            throw .configuration("\"\(text)\" is not a URL: write it as http://HOST:PORT")
+            throw wrong("missing protocol scheme: expected http://host:port")
         }
         let scheme = text[..<separator.lowerBound].lowercased()
         var rest = text[separator.upperBound...]
         switch scheme {
         case "http", "https": break
         case "unix", "unixs":
-            guard !rest.isEmpty, !rest.hasSuffix("/") else { throw .configuration("\"\(text)\" names no file: write it as \(scheme):///PATH") }
+            guard !rest.isEmpty, !rest.hasSuffix("/") else {
+                throw wrong("expected the path of a socket, as in unix:///run/etcd.sock")
+            }
             self.init(scheme: scheme, host: String(rest), port: 0)
             return
-        default: throw .configuration("\"\(text)\" has the scheme \"\(scheme)\": URL scheme must be http, https, unix, or unixs")
+        default: throw wrong("URL scheme must be http, https, unix, or unixs")
         }
         if rest.hasSuffix("/") { rest = rest.dropLast() }
-        guard !rest.contains("/") else { throw .configuration("URL must not contain a path: \(text)") }
+        guard !rest.contains("/") else { throw wrong("URL must not contain a path") }
         // A port that is not there is 0 to Go.
         guard let colon = rest.lastIndex(of: ":"), let port = rest.hasSuffix(":") ? 0 : Int(rest[rest.index(after: colon)...]),
               (0...65535).contains(port) else {
-            throw .configuration("\"\(text)\" names no port: write it as \(scheme)://HOST:PORT")
+            throw wrong("URL address does not have the form \"host:port\"")
         }
         var host = String(rest[..<colon])
         if host.hasPrefix("[") && host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         guard !host.isEmpty else {
-            throw .configuration("\"\(text)\" names no host: write it as \(scheme)://HOST:PORT")
+            let remedy: String = "expected an address, as in http://127.0.0.1:\(port); 0.0.0.0 to listen on all"
+            throw wrong("unexpected empty host: \(remedy)")
         }
         self.init(scheme: scheme, host: host, port: port)
-    }
-
-    static func trimmed(_ text: String) -> String {
-        var text = text[...]
-        while let first = text.first, first.isWhitespace { text.removeFirst() }
-        while let last = text.last, last.isWhitespace { text.removeLast() }
-        return String(text)
     }
 
     public var isSocketFile: Bool { scheme.hasPrefix("unix") }
@@ -122,7 +120,7 @@ public struct NodeConfiguration: Sendable {
             guard let equals = part.firstIndex(of: "="), equals > part.startIndex else {
                 throw .configuration("\"\(part)\" in --initial-cluster is not NAME=URL")
             }
-            members.append((NodeURL.trimmed(String(part[..<equals])), try NodeURL(parsing: String(part[part.index(after: equals)...]))))
+            members.append((part[..<equals].trimmed, try NodeURL(parsing: String(part[part.index(after: equals)...]))))
         }
         return members
     }

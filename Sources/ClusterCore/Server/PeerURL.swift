@@ -1,3 +1,5 @@
+import QuarterdeckPlatform
+
 /// The addresses that members are added and updated with, judged as etcd does: by `url.Parse` of Go's net/url and then by `types.NewURLs`. Whether
 /// anybody listens there, and whether this node could reach it, is not asked.
 enum PeerURL {
@@ -13,9 +15,7 @@ enum PeerURL {
     }
 
     private static func parse(_ text: String) -> String? {
-        var text = text[...]
-        while let first = text.first, first.isWhitespace { text.removeFirst() }
-        while let last = text.last, last.isWhitespace { text.removeLast() }
+        let text: String = text.trimmed
         guard let separator = text.firstRange(of: "://") else { return nil }
         let scheme = text[..<separator.lowerBound].lowercased()
         let host = Array(text[separator.upperBound...].utf8)

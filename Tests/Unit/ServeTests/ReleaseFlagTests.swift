@@ -206,14 +206,13 @@ import Testing
     }
 }
 
-@Suite struct ServiceURLTests {
+@Suite struct NodeURLTests {
     @Test(arguments: [
         ("http://127.0.0.1:2379/", "http://127.0.0.1:2379"), (" https://[::1]:2379 ", "https://[::1]:2379"),
         ("HTTP://localhost:0", "http://localhost:0"), ("http://10.0.0.1:", "http://10.0.0.1:0"),
         ("unix:///run/etcd.sock", "unix:///run/etcd.sock"), ("unixs://localhost:2379", "unixs://localhost:2379"),
     ])
     func urlsAreReadAsPeopleWriteThem(_ text: String, _ meaning: String) throws {
-        #expect(try ServiceURL(parsing: text).description == meaning && ServiceURL(parsing: text).nodeURL == NodeURL(parsing: text))
         #expect(try NodeURL(parsing: text).description == meaning)
     }
 
@@ -225,7 +224,6 @@ import Testing
         ("unix://", "expected the path of a socket"),
     ])
     func whatIsNoneIsRefused(_ text: String, _ reason: String) throws {
-        #expect(try #require(throws: CommandFailure.self) { try ServiceURL(parsing: text) }.description.contains(reason))
-        #expect(throws: NodeError.self) { try NodeURL(parsing: text) }
+        #expect(try #require(throws: NodeError.self) { try NodeURL(parsing: text) }.description.contains(reason))
     }
 }

@@ -113,8 +113,7 @@ package struct ConnectionFlags: ParsableArguments {
 
     package static func clusterName(_ endpoints: [String]) -> String {
         if let name = ConnectionOptions.tunnelTitle(of: endpoints) { return name }
-        var name = Substring(endpoints.first ?? "cluster")
-        if let scheme = name.firstRange(of: "://") { name = name[scheme.upperBound...] }
+        var name: Substring = (endpoints.first ?? "cluster").withoutScheme
         while name.hasSuffix("/") { name.removeLast() }
         return String(name)
     }

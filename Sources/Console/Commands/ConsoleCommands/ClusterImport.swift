@@ -159,9 +159,7 @@ package struct ClusterImport: Sendable {
 
     /// `https://[::1]:6443/x` → `::1`.
     private static func host(of url: String) -> String {
-        var rest = url[...]
-        if let scheme = rest.firstRange(of: "://") { rest = rest[scheme.upperBound...] }
-        rest = rest.prefix { $0 != "/" }
+        let rest: Substring = url.withoutScheme.prefix { $0 != "/" }
         if rest.first == "[" { return String(rest.dropFirst().prefix { $0 != "]" }) }
         return String(rest.prefix { $0 != ":" })
     }

@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckMonitoring
+import QuarterdeckPlatform
 
 // Finds the cluster behind the endpoints, lists its members, and tracks which of them respond.
 extension Observer {
@@ -316,5 +317,5 @@ extension Observer {
 
 extension Endpoint {
     /// The address without its scheme.
-    var shown: String { text.firstRange(of: "://").map { String(text[$0.upperBound...]) } ?? text }
+    var shown: String { String(text.withoutScheme) }
 }

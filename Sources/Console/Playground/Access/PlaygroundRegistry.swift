@@ -42,8 +42,7 @@ package enum PlaygroundRegistry {
     /// The playground that has all of these endpoints.
     package static func playground(at endpoints: [String]) -> PlaygroundAccess? {
         func place(_ endpoint: String) -> Substring {
-            let address = endpoint.split(separator: "://").last ?? ""
-            return address.replacing("localhost:", with: "127.0.0.1:").prefix { $0 != "/" }
+            endpoint.withoutScheme.replacing("localhost:", with: "127.0.0.1:").prefix { $0 != "/" }
         }
         let wanted = Set(endpoints.map(place))
         guard !wanted.isEmpty, wanted.allSatisfy({ $0.hasPrefix("127.0.0.1:") }) else { return nil }

@@ -82,26 +82,26 @@ struct ServeOptions: Sendable {
             // A member with data knows its cluster: what is said of its first start need not even make sense. (etcd)
             guard MemberFiles.hasLog(in: node.dataDirectory, logDirectory: node.logDirectory.isEmpty ? nil : node.logDirectory, disk: PosixDisk()) else { throw error }
         }
-        node.initialCluster = members.flatMap { member in member.peerURLs.map { (name: member.name, url: $0.nodeURL) } }
+        node.initialCluster = members.flatMap { member in member.peerURLs.map { (name: member.name, url: $0) } }
         // By those in --initial-cluster the others know this member, should they be written otherwise.
-        node.initialAdvertisePeerURLs = (members.first { $0.name == node.name }?.peerURLs ?? advertised).map(\.nodeURL)
-        node.listenClientURLs = try settings.urls("listen-client-urls").map(\.nodeURL)
-        node.advertiseClientURLs = try settings.urls("advertise-client-urls").map(\.nodeURL)
-        node.listenClientHTTPURLs = try settings.urls("listen-client-http-urls").map(\.nodeURL)
-        node.listenMetricsURLs = try settings.urls("listen-metrics-urls").map(\.nodeURL)
-        node.listenPeerURLs = try settings.urls("listen-peer-urls").map(\.nodeURL)
+        node.initialAdvertisePeerURLs = members.first { $0.name == node.name }?.peerURLs ?? advertised
+        node.listenClientURLs = try settings.urls("listen-client-urls")
+        node.advertiseClientURLs = try settings.urls("advertise-client-urls")
+        node.listenClientHTTPURLs = try settings.urls("listen-client-http-urls")
+        node.listenMetricsURLs = try settings.urls("listen-metrics-urls")
+        node.listenPeerURLs = try settings.urls("listen-peer-urls")
         node.isExistingCluster = settings.text("initial-cluster-state") == "existing"
         if let discovery { node.initialClusterToken = discovery.token }
     }
 
-    private static func members(_ text: String, name: String, own advertised: [ServiceURL]) throws(CommandFailure) -> [InitialMember] {
+    private static func members(_ text: String, name: String, own advertised: [NodeURL]) throws(CommandFailure) -> [InitialMember] {
         func wrong(_ line: String) -> CommandFailure { CommandFailure(description: line, status: 64) }
         var members: [InitialMember] = []
         for part in text.split(separator: ",") {
             guard let equals = part.firstIndex(of: "="), equals != part.startIndex else { throw wrong("--initial-cluster: \"\(part)\" is not name=url") }
             let member = part[..<equals].trimmedOfBlanks
-            let url: ServiceURL
-            do { url = try ServiceURL(parsing: String(part[part.index(after: equals)...])) } catch { throw wrong("--initial-cluster: \(error.description)") }
+            let url: NodeURL
+            do { url = try NodeURL(parsing: String(part[part.index(after: equals)...])) } catch { throw wrong("--initial-cluster: \(error.description)") }
             if let index = members.firstIndex(where: { $0.name == member }) {
                 members[index].peerURLs.append(url)
             } else {
@@ -121,7 +121,7 @@ struct ServeOptions: Sendable {
     }
 
     /// Whether the names in one list are the addresses in the other: localhost and 127.0.0.1 say the same. (etcd) Blocks while names are resolved.
-    private static func areSame(_ some: [ServiceURL], _ others: [ServiceURL]) -> Bool {
+    private static func areSame(_ some: [NodeURL], _ others: [NodeURL]) -> Bool {
         some.count == others.count
             && some.allSatisfy { url in
                 others.contains { other in
@@ -153,4 +153,10 @@ struct ServeOptions: Sendable {
         node.options.watchProgressInterval = ServeOptions.shortestProgressInterval
         settings.warn("--experimental-watch-progress-notify-interval \(settings.text("experimental-watch-progress-notify-interval")): taken for 100ms, the least")
     }
+}
+
+/// A member of the first configuration: `name=url` of `--initial-cluster`; one name may have several URLs.
+private struct InitialMember {
+    var name: String
+    var peerURLs: [NodeURL]
 }

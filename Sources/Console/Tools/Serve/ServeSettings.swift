@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckPlatform
 import QuarterdeckSystem
+import Server
 
 /// What `serve` was told, from wherever: each value belongs to a row of `ServeFlags` and has its form.
 package struct ServeSettings: Sendable {
@@ -225,10 +226,10 @@ package struct ServeSettings: Sendable {
     }
 
     /// Empty only where the default is.
-    func urls(_ name: String) throws(CommandFailure) -> [ServiceURL] {
-        var urls: [ServiceURL] = []
-        do throws(CommandFailure) {
-            for part in list(name) { urls.append(try ServiceURL(parsing: part)) }
+    func urls(_ name: String) throws(CommandFailure) -> [NodeURL] {
+        var urls: [NodeURL] = []
+        do throws(NodeError) {
+            for part in list(name) { urls.append(try NodeURL(parsing: part)) }
         } catch { throw CommandFailure(description: "--\(name): \(error.description)", status: 64) }
         guard !urls.isEmpty || ServeFlags.flag(name).standard.isEmpty && !isGiven(name) else { throw CommandFailure(description: "--\(name): expected at least one URL", status: 64) }
         return urls
