@@ -1,13 +1,7 @@
 /// Files of `/proc`. The kernel makes them while they are read, so they have no size.
 package enum ProcFile {
     package static func text(_ path: String) -> String? {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        var bytes: [UInt8] = []
-        var buffer = [UInt8](repeating: 0, count: 16 << 10)
-        while case let count = read(file, &buffer, buffer.count), count > 0 { bytes += buffer[..<count] }
-        return String(decoding: bytes, as: UTF8.self)
+        (try? FileReader.bytes(at: path)).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// The names in a directory. Empty if it cannot be read.

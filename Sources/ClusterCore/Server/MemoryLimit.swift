@@ -4,7 +4,7 @@ import QuarterdeckPlatform
 enum MemoryLimit {
     static let bytes: Int = {
         let machine = Int(sysconf(Int32(_SC_PHYS_PAGES))) * Int(sysconf(Int32(_SC_PAGESIZE)))
-        let groups = ProcessFigures.contents("/proc/self/cgroup").map { ofControlGroups($0, ProcessFigures.contents) }
+        let groups = ProcFile.text("/proc/self/cgroup").map { ofControlGroups($0, ProcFile.text) }
         return min(machine > 0 ? machine : .max, groups ?? .max, ofDataSegment)
     }()
 

@@ -1,4 +1,4 @@
-import Glibc
+import QuarterdeckPlatform
 
 /// What the operating system knows of this process. Zero where it does not say.
 struct ProcessFigures {
@@ -11,7 +11,7 @@ struct ProcessFigures {
     var startSeconds = 0.0
 
     /// Read once: the kernel moves it with each step of the clock, and a monitor would treat that as a restart.
-    private static let bootSeconds: Double? = contents("/proc/stat")?.split(separator: "\n")
+    private static let bootSeconds: Double? = ProcFile.text("/proc/stat")?.split(separator: "\n")
         .first { $0.hasPrefix("btime ") }.flatMap { Double($0.dropFirst(6)) }
 
     static func read() -> ProcessFigures {
@@ -22,7 +22,7 @@ struct ProcessFigures {
         if getrlimit(addresses, &limit) == 0 { figures.maxVirtualBytes = UInt64(limit.rlim_cur) }
         let ticks = Double(max(1, sysconf(Int32(_SC_CLK_TCK))))
         // Fields are counted behind the command, which may hold anything, in parentheses. (proc(5))
-        if let text = contents("/proc/self/stat"), let end = text.lastIndex(of: ")") {
+        if let text = ProcFile.text("/proc/self/stat"), let end = text.lastIndex(of: ")") {
             let fields = text[text.index(after: end)...].split(separator: " ")
             if fields.count > 21 {
                 figures.cpuSeconds = ((Double(fields[11]) ?? 0) + (Double(fields[12]) ?? 0)) / ticks
@@ -41,21 +41,4 @@ struct ProcessFigures {
         }
         return figures
     }
-
-    static func contents(_ path: String) -> String? {
-        let file = open(path, O_RDONLY)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 4_096)
-        while true {
-            let count = posixRead(file, &chunk, chunk.count)
-            if count <= 0 { break }
-            bytes.append(contentsOf: chunk[0..<count])
-        }
-        return String(decoding: bytes, as: UTF8.self)
-    }
 }
-
-/// The system call, whose name the type's own function hides.
-private func posixRead(_ file: Int32, _ buffer: UnsafeMutableRawPointer, _ count: Int) -> Int { read(file, buffer, count) }

@@ -118,8 +118,7 @@ struct EtcdBinary: Hashable, Sendable {
         var descriptor: Int32 = -1
         let pid = qd_start_child(&arguments, nil, nil, &descriptor)
         guard pid > 0 else { throw NodeHostError("\(command[0]): \(String(cString: strerror(-pid)).lowercased())") }
-        var bytes: [UInt8] = [], buffer = [UInt8](repeating: 0, count: 4096)
-        while case let n = read(descriptor, &buffer, buffer.count), n > 0 { bytes += buffer[..<n] }
+        let bytes: [UInt8] = (try? FileReader.bytes(of: descriptor)) ?? []
         close(descriptor)
         var status: Int32 = 0
         while waitpid(pid, &status, 0) < 0, errno == EINTR {}

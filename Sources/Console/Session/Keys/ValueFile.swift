@@ -16,15 +16,10 @@ enum ValueFile {
         guard found.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure(description: "\(name) is not a regular file")
         }
-        var value: [UInt8] = []
-        var piece = [UInt8](repeating: 0, count: 65_536)
-        while value.count <= ChangeSet.sizeLimitBytes {
-            let count = Glibc.read(file, &piece, piece.count)
-            if count == 0 { return value }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { throw failure(full, errno) }
-            value += piece[..<count]
-        }
+        do {
+            let value: [UInt8] = try FileReader.bytes(of: file, limit: ChangeSet.sizeLimitBytes + 1)
+            if value.count <= ChangeSet.sizeLimitBytes { return value }
+        } catch { throw failure(full, error.number) }
         throw CommandFailure(
             description: "\(name) is over \(ChangeSet.sizeLimitBytes >> 20) MiB: too large for a value")
     }

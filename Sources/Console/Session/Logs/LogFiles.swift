@@ -47,14 +47,7 @@ enum LogFiles {
     /// A pipe is not one.
     static func isFile(_ path: String) -> Bool { status(path).map { $0.st_mode & S_IFMT == S_IFREG } ?? false }
 
-    static func firstBytes(of path: String) -> [UInt8]? {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { return nil }
-        defer { close(descriptor) }
-        var bytes = [UInt8](repeating: 0, count: 256)
-        let count = read(descriptor, &bytes, 256)
-        return Array(bytes.prefix(max(0, count)))
-    }
+    static func firstBytes(of path: String) -> [UInt8]? { try? FileReader.bytes(at: path, limit: 256) }
 
     private static func status(_ path: String) -> stat? {
         var status = stat()

@@ -30,9 +30,8 @@ final class ConsoleChanges {
     /// The lines since the last call.
     func take() -> [String] {
         // The capacity of a pipe, so that no line is read in part.
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 64 << 10) { buffer in
-            buffer.prefix(max(0, read(descriptor, buffer.baseAddress, buffer.count))).split(separator: 10).map { String(decoding: $0, as: UTF8.self) }
-        }
+        let bytes: [UInt8] = (try? FileReader.piece(of: descriptor, limit: 64 << 10)) ?? []
+        return bytes.split(separator: 10).map { String(decoding: $0, as: UTF8.self) }
     }
 
     /// For a console. Does nothing if no recorder runs.

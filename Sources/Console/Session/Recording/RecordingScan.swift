@@ -136,15 +136,15 @@ package struct RecordingScan {
             let lines = LineSink(path, take: take)
             var inflater: Gzip.Inflater?
             var isFirst = true
-            var block = [UInt8](repeating: 0, count: Self.blockBytes)
             while true {
-                let count = read(file, &block, Self.blockBytes)
-                if count < 0, errno == EINTR { continue }
-                guard count >= 0 else { throw FileFailure(path: path, number: errno) }
-                guard count > 0 else { break }
+                let block: [UInt8]
+                do throws(FileReader.Failure) { block = try FileReader.piece(of: file, limit: Self.blockBytes) } catch {
+                    throw FileFailure(path: path, number: error.number)
+                }
+                if block.isEmpty { break }
                 if isFirst, block.starts(with: [0x1f, 0x8b]) { inflater = Gzip.Inflater() }
                 isFirst = false
-                try block[..<count].withUnsafeBytes { bytes in
+                try block.withUnsafeBytes { bytes in
                     if let inflater { try inflater.write(bytes, to: lines.write) } else { try lines.write(bytes) }
                 }
             }

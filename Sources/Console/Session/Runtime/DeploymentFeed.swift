@@ -40,10 +40,9 @@ struct DeploymentFeed: Sendable {
 
     /// nil: there is no deployment to show.
     static func read(_ path: String, at now: Moment) -> DeploymentProgress? {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return nil }
-        defer { close(file) }
-        guard let bytes = Descriptor.read(file, limit: limitBytes), var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: Data(bytes)) else { return nil }
+        guard let bytes = try? FileReader.bytes(at: path, limit: limitBytes),
+            var progress = try? JSONDecoder().decode(DeploymentProgress.self, from: Data(bytes))
+        else { return nil }
         // The process was killed and could not write its end.
         if progress.state == .running, kill(progress.process, 0) != 0, errno == ESRCH { progress.state = .interrupted }
         let age = now.since(progress.changedAt).milliseconds

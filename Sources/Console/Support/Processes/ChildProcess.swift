@@ -70,20 +70,16 @@ package final class ChildProcess: Sendable {
     }
 
     private static func readLines(_ descriptor: Int32, _ line: (String) -> Void) {
-        var buffer = [UInt8](repeating: 0, count: 64 << 10)
         var rest: [UInt8] = []
-        while true {
-            let n = read(descriptor, &buffer, buffer.count)
-            if n < 0, errno == EINTR { continue }
-            guard n > 0 else { break }
+        while let buffer = try? FileReader.piece(of: descriptor), !buffer.isEmpty {
             var start = 0
-            for index in 0..<n where buffer[index] == 10 {
+            for index in buffer.indices where buffer[index] == 10 {
                 rest += buffer[start..<index].prefix(max(0, lineLimitBytes - rest.count))
                 line(String(decoding: rest, as: UTF8.self))
                 rest.removeAll(keepingCapacity: true)
                 start = index + 1
             }
-            rest += buffer[start..<n].prefix(max(0, lineLimitBytes - rest.count))
+            rest += buffer[start...].prefix(max(0, lineLimitBytes - rest.count))
         }
         if !rest.isEmpty { line(String(decoding: rest, as: UTF8.self)) }
     }

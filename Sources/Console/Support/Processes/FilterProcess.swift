@@ -42,12 +42,8 @@ package final class FilterProcess: @unchecked Sendable {
         (self.pid, self.command, input, output) = (pid, command, into, out)
         let descriptor = complaints
         startThread { [self] in
-            var buffer = [UInt8](repeating: 0, count: 4 << 10)
-            while true {
-                let count = Glibc.read(descriptor, &buffer, buffer.count)
-                if count < 0, errno == EINTR { continue }
-                guard count > 0 else { break }
-                state.withLock { $0.complaints = Array(($0.complaints + buffer[..<count]).suffix(FilterProcess.complaintBytes)) }
+            while let piece = try? FileReader.piece(of: descriptor), !piece.isEmpty {
+                state.withLock { $0.complaints = Array(($0.complaints + piece).suffix(FilterProcess.complaintBytes)) }
             }
             close(descriptor)
             isQuiet.signal()

@@ -54,12 +54,7 @@ package enum ProgramPath {
 
     /// The kernel reads 256 bytes of it.
     private static func firstLine(of path: String) -> ArraySlice<UInt8> {
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        guard file >= 0 else { return [] }
-        defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: 256)
-        let count = read(file, &bytes, bytes.count)
-        return bytes.prefix(max(0, count)).prefix { $0 != 10 }
+        ((try? FileReader.bytes(at: path, limit: 256)) ?? []).prefix { $0 != 10 }
     }
 
     package static func folders(_ environment: [String: String]) -> [String] {

@@ -3,17 +3,6 @@ import QuarterdeckPlatform
 
 /// Writes to open files, pipes and terminals.
 package enum Descriptor {
-    /// Reads until the end, or until there are `limit` bytes. nil: a read failed.
-    package static func read(_ descriptor: Int32, limit: Int = .max) -> [UInt8]? {
-        var bytes: [UInt8] = [], piece = [UInt8](repeating: 0, count: 64 << 10)
-        while bytes.count < limit {
-            let count = Glibc.read(descriptor, &piece, min(piece.count, limit - bytes.count))
-            if count == 0 { break }
-            if count > 0 { bytes += piece[..<count] } else if errno != EINTR { return nil }
-        }
-        return bytes
-    }
-
     /// Writes all bytes, and waits for a reader that is slow.
     /// - Returns: 0, or the system's number for the error that ended it (`ENOSPC`, `EPIPE`).
     package static func write(_ bytes: [UInt8], to descriptor: Int32) -> Int32 {

@@ -12,14 +12,12 @@ final class TunnelProcess {
 
         /// Takes what is there, without waiting. Notices the end.
         mutating func read(into bytes: inout [UInt8]) {
-            var buffer = [UInt8](repeating: 0, count: 16 << 10)
-            while isOpen {
-                let count = Glibc.read(descriptor, &buffer, buffer.count)
-                if count < 0, errno == EINTR { continue }
-                if count < 0, errno == EAGAIN { return }
-                guard count > 0 else { return end() }
-                bytes += buffer[..<count]
+            do {
+                while isOpen, case let piece = try FileReader.piece(of: descriptor), !piece.isEmpty { bytes += piece }
+            } catch {
+                if error.number == EAGAIN { return }
             }
+            end()
         }
 
         fileprivate mutating func end() {

@@ -76,10 +76,9 @@ package final class ApplyLock: Sendable {
         let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw CommandFailure(description: "\(FileFailure(path: path, number: errno))") }
         guard flock(file, LOCK_EX | LOCK_NB) == 0 else {
-            var bytes = [UInt8](repeating: 0, count: 32)
-            let count = read(file, &bytes, bytes.count)
+            let bytes: [UInt8] = (try? FileReader.bytes(of: file, limit: 32)) ?? []
             close(file)
-            let process = String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).trimmed
+            let process = String(decoding: bytes, as: UTF8.self).trimmed
             throw CommandFailure(description: "another quarterdeck apply works on \(name)" + (process.isEmpty ? "" : " (process \(process))") + ": wait for its end")
         }
         let text = Array("\(getpid())\n".utf8)

@@ -35,14 +35,11 @@ package enum Supervision {
     package static func obey(_ handle: @escaping @Sendable (Order) -> Void) {
         startThread {
             var reader = OrderReader()
-            var buffer = [UInt8](repeating: 0, count: 16 << 10)
-            while true {
-                let n = read(STDIN_FILENO, &buffer, buffer.count)
-                if n < 0, errno == EINTR { continue }
-                // Nothing is flushed and nothing announced: for the node it is as if it had been killed.
-                guard n > 0 else { _exit(137) }
-                for order in reader.take(buffer[..<n]) { handle(order) }
+            while let piece = try? FileReader.piece(of: STDIN_FILENO), !piece.isEmpty {
+                for order in reader.take(piece[...]) { handle(order) }
             }
+            // Nothing is flushed and nothing announced: for the node it is as if it had been killed.
+            _exit(137)
         }
     }
 

@@ -79,10 +79,7 @@ package final class TransferFile: Sendable {
         var found = stat()
         // A pipe must keep its first bytes.
         guard stat(path, &found) == 0, found.st_mode & S_IFMT == S_IFREG else { return false }
-        let file = open(path, O_RDONLY | O_CLOEXEC)
-        defer { close(file) }
-        var head = [UInt8](repeating: 0, count: 64)
-        return read(file, &head, head.count) == head.count && FileGuess.isSnapshot(head)
+        return (try? FileReader.bytes(at: path, limit: 64)).map(FileGuess.isSnapshot) ?? false
     }
 
     deinit { if descriptor >= 0 { close(descriptor) } }
@@ -94,7 +91,6 @@ package final class TransferFile: Sendable {
         do { file = try Spool.makeUnnamedFile(in: temporaryFolder()) } catch {
             throw CommandFailure(description: "a temporary file in \(error)")
         }
-        var piece = [UInt8](repeating: 0, count: 256 << 10)
         while true {
             var waiting = pollfd(fd: pipe, events: Int16(POLLIN), revents: 0)
             if poll(&waiting, 1, 200) == 0 {
@@ -104,23 +100,18 @@ package final class TransferFile: Sendable {
                 }
                 continue
             }
-            let count = read(pipe, &piece, piece.count)
-            if count < 0, errno == EINTR { continue }
-            if count == 0 { break }
-            var done = 0
-            while count > 0, done < count {
-                let moved = piece.withUnsafeBytes { write(file, $0.baseAddress! + done, count - done) }
-                if moved < 0, errno == EINTR { continue }
-                if moved <= 0 { break }
-                done += moved
-            }
-            guard count > 0, done == count else {
-                let reason = String(cString: strerror(errno)).lowercased()
+            var number: Int32
+            do {
+                let piece: [UInt8] = try FileReader.piece(of: pipe)
+                if piece.isEmpty { return file }
+                number = Descriptor.write(piece, to: file)
+            } catch { number = error.number }
+            guard number == 0 else {
                 close(file)
+                let reason = String(cString: strerror(number)).lowercased()
                 throw CommandFailure(description: "a copy of standard input: \(reason)")
             }
         }
-        return file
     }
 
     /// From its beginning. One at a time.

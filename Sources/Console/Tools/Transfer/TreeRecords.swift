@@ -154,17 +154,10 @@ final class TreeRecords: RecordSource {
         guard fstat(file, &found) == 0 else { throw fault(path, String(cString: strerror(errno)).lowercased()) }
         let size = Int(found.st_size)
         guard size <= RecordIntake.valueLimitBytes else { throw fault(path, RecordIntake.tooLong(nil).reason) }
-        var number: Int32 = 0
-        let value = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            while count < size {
-                let moved = read(file, buffer.baseAddress! + count, size - count)
-                if moved < 0, errno == EINTR { continue }
-                if moved < 0 { number = errno }
-                guard moved > 0 else { break }
-                count += moved
-            }
+        let value: [UInt8]
+        do { value = try FileReader.bytes(of: file, limit: size) } catch {
+            throw fault(path, "cannot be read: \(error)")
         }
-        guard number == 0 else { throw fault(path, "cannot be read: \(String(cString: strerror(number)).lowercased())") }
         guard value.count == size else { throw fault(path, "was cut off while it was read: another program writes to it") }
         return value
     }

@@ -4,7 +4,7 @@ import QuarterdeckSystem
 
 /// What comes in: values of any bytes, and lines for `txn` and `watch -i`.
 enum StandardInput {
-    static func all() -> [UInt8] { Descriptor.read(STDIN_FILENO) ?? [] }
+    static func all() -> [UInt8] { (try? FileReader.bytes(of: STDIN_FILENO)) ?? [] }
 
     /// Without its end; nil when there is no further one that has an end. Blocks.
     static func line() -> String? {
