@@ -275,8 +275,8 @@ let console = [
     module(
         "Console/Tools/Ctl",
         [
-            "Base", "Client", "Connections", "Model", "Platform", "Rescue", "Serve", "Server", "System", "Transfer",
-            "Wire",
+            "Base", "Client", "Connections", "Model", "Platform", "Processes", "Rescue", "Serve", "Server", "System",
+            "Transfer", "Wire",
         ]),
     module(
         "Console/Session",

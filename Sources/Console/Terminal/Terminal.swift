@@ -2,6 +2,7 @@ import CQuarterdeckNcurses
 import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckPlatform
+import QuarterdeckProcesses
 import QuarterdeckSystem
 import QuarterdeckUI
 import QuarterdeckWidgets
@@ -225,28 +226,28 @@ package final class Terminal: CellSink {
         awaitReplies()
         qd_suspend()
         defer { qd_resume() }
-        var pointers: [UnsafeMutablePointer<CChar>?] = arguments.map { strdup($0) }
-        pointers.append(nil)
-        defer { pointers.forEach { free($0) } }
-        let pid = qd_spawn(&pointers)
-        guard pid > 0 else { return .couldNotStart(errno: -pid) }
-        var status: Int32 = 0
+        let process: Subprocess
+        do {
+            let errors: Subprocess.File = .descriptor(qd_original_stderr())
+            process = try Subprocess(arguments, input: .ours, output: .ours, errors: errors, job: .ours)
+        } catch { return .couldNotStart(errno: error.number) }
         var descriptors = [signals.descriptor]
-        while !qd_has_ended(pid, &status) {
+        while process.poll() == nil {
             // There is no portable descriptor for the end of a process; 30 ms is soon enough for a person.
             _ = qd_wait(&descriptors, 1, 30_000_000)
             for signal in signals.take() where signal == .terminate || signal == .hangUp {
-                kill(pid, signal == .terminate ? SIGTERM : SIGHUP)
+                process.signal(signal == .terminate ? SIGTERM : SIGHUP)
                 // An editor saves its recovery file now. It gets two seconds.
                 let limit = ContinuousClock.now + .seconds(2)
-                while !qd_has_ended(pid, &status), ContinuousClock.now < limit { usleep(20_000) }
+                while process.poll() == nil, ContinuousClock.now < limit { usleep(20_000) }
                 return .interrupted(signal)
             }
         }
         // An editor may notice the closed terminal, and end, before the shell has passed SIGHUP on.
         if qd_wait([STDIN_FILENO], 1, 0) >> QD_HUNG_UP_SHIFT & 1 != 0 { return .interrupted(.hangUp) }
         if let signal = signals.take().first(where: { $0 == .terminate || $0 == .hangUp }) { return .interrupted(signal) }
-        return status & 0x7f == 0 ? .exited(status >> 8 & 0xff) : .killed(bySignal: status & 0x7f)
+        let end: Subprocess.End = process.wait()
+        return end.signal.map { .killed(bySignal: $0) } ?? .exited(end.code)
     }
 }
 

@@ -106,7 +106,7 @@ actor Cluster {
         Task { await self.ended(index, process, await process.ended()) }
     }
 
-    private func ended(_ index: Int, _ process: ChildProcess, _ end: ChildProcess.End) {
+    private func ended(_ index: Int, _ process: ChildProcess, _ end: Subprocess.End) {
         guard !isOver, members[index].process === process, !members[index].isDown, !members[index].hasHadBrokenDisk else { return }
         unexpected.append("\(members[index].name) ended by itself: \(end.text); its log: \(lastLine(index))")
     }

@@ -72,8 +72,8 @@ struct ForegroundCommand {
         }
         try session.finish(.quit)
         guard error == 0 else { throw failure(error) }
-        if ChildProcess.End(status: status).signal != nil { qd_end_like(status) }
-        StandardStream.exit(ChildProcess.End(status: status).code)
+        if Subprocess.End(status: status).signal != nil { qd_end_like(status) }
+        StandardStream.exit(Subprocess.End(status: status).code)
     }
 
     /// Returns a function that reports whether the command may have called the playground since now.
@@ -106,7 +106,7 @@ struct ForegroundCommand {
             _ = session.mailbox.take()
             if event.has_ended {
                 // A shell that dies of the signal leaves its children behind, and their cluster is about to end.
-                guard let signal = ChildProcess.End(status: event.status).signal else { return event.status }
+                guard let signal = Subprocess.End(status: event.status).signal else { return event.status }
                 for child in families[signal] ?? [] where getpgid(child) == getpgrp() { kill(child, signal) }
                 return event.status
             }

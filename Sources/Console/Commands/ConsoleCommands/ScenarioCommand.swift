@@ -5,6 +5,7 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckProcesses
 import QuarterdeckSession
 import QuarterdeckSystem
 import Synchronization
@@ -101,7 +102,7 @@ package struct ScenarioCommand: ParsableCommand {
         let host: any NodeHost
         do { host = try PlaygroundLauncher.make(options, logs: LogFunnel(mailbox)) } catch { throw CommandFailure(description: "\(error)") }
         // Even a SIGKILL leaves nothing behind.
-        if host.isTemporary { _ = qd_remove_at_end(host.dataDirectory) }
+        if host.isTemporary { LeftOvers.removeAtEnd(host.dataDirectory) }
         if let obstacle = scenario.obstacle(on: host, playground: options) {
             host.abandon()
             throw CommandFailure(description: "\(scenario.name): \(obstacle)", status: ScenarioCommand.badFile)

@@ -10,11 +10,13 @@ package enum PasswordCommand {
     /// Runs in the foreground with the terminal, since the command may ask for input. Call this before any thread starts and before signal handlers are
     /// installed.
     package static func ask(_ command: String) throws(CommandFailure) -> String {
-        guard let pipe = popen(command, "r") else { throw CommandFailure(description: "password-command: \(String(cString: strerror(errno)).lowercased())") }
-        var bytes: [UInt8] = []
-        while case let byte = fgetc(pipe), byte != EOF { if bytes.count < limitBytes { bytes.append(UInt8(truncatingIfNeeded: byte)) } }
-        let status = pclose(pipe)
-        guard status == 0 else { throw CommandFailure(description: "password-command failed: \(ChildProcess.End(status: status).text)") }
+        let process: Subprocess
+        do {
+            let words = ["/bin/sh", "-c", command].map { Array($0.utf8) }
+            process = try Subprocess(bytes: words, input: .ours, errors: .ours, job: .ours, inheritsFiles: true)
+        } catch { throw CommandFailure(description: "password-command: \(error)") }
+        let (bytes, end) = process.collect(limitBytes: limitBytes)
+        guard end.status == 0 else { throw CommandFailure(description: "password-command failed: \(end.text)") }
         return try firstLine(String(decoding: bytes, as: UTF8.self))
     }
 

@@ -1,4 +1,3 @@
-import CQuarterdeckProcesses
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
@@ -113,15 +112,8 @@ struct EtcdBinary: Hashable, Sendable {
     }
 
     private static func output(of command: [String]) throws -> String {
-        var arguments: [UnsafeMutablePointer<CChar>?] = command.map { strdup($0) } + [nil]
-        defer { for argument in arguments { free(argument) } }
-        var descriptor: Int32 = -1
-        let pid = qd_start_child(&arguments, nil, nil, &descriptor)
-        guard pid > 0 else { throw NodeHostError("\(command[0]): \(String(cString: strerror(-pid)).lowercased())") }
-        let bytes: [UInt8] = (try? FileReader.bytes(of: descriptor)) ?? []
-        close(descriptor)
-        var status: Int32 = 0
-        while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-        return String(decoding: bytes, as: UTF8.self)
+        do {
+            return String(decoding: try Subprocess(command).collect(limitBytes: 64 << 10).output, as: UTF8.self)
+        } catch { throw NodeHostError("\(error)") }
     }
 }

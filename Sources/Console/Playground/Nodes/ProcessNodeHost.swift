@@ -187,7 +187,7 @@ final class ProcessNodeHost: NodeOwner {
         lives.withLock { $0[id]!.lastWords.add(FatalLine(line)?.text ?? line.text) }
     }
 
-    private func ended(_ process: ChildProcess, _ end: ChildProcess.End, _ id: MemberID) {
+    private func ended(_ process: ChildProcess, _ end: Subprocess.End, _ id: MemberID) {
         guard lives.withLock({ $0[id]!.process === process }) else { return } // The starter reports an end before this.
         // At the end of the console the proxy's loop may have stopped.
         isOver.withLock { if !$0 { site.closePortsSoon(of: id) } }
@@ -196,7 +196,7 @@ final class ProcessNodeHost: NodeOwner {
         set(id, .dead(reason: reason), life: process)
     }
 
-    private func reason(_ end: ChildProcess.End, _ id: MemberID) -> String {
+    private func reason(_ end: Subprocess.End, _ id: MemberID) -> String {
         lives.withLock { lives in
             if let reason = lives[id]!.endReason { return reason }
             if let signal = end.signal { return "killed by signal \(signal)" }

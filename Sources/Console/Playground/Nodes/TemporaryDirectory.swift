@@ -1,5 +1,5 @@
-import CQuarterdeckProcesses
 import QuarterdeckPlatform
+import QuarterdeckProcesses
 
 /// The temporary directory of a playground. Its owner holds a lock on a file in it. Another process may remove a directory whose file is not locked, since its
 /// owner has ended.
@@ -27,7 +27,7 @@ package enum TemporaryDirectory {
     /// The same, and it is removed when this process has ended, also by SIGKILL.
     package static func makeUntilExit() throws -> String {
         let path = try make()
-        _ = qd_remove_at_end(path)
+        LeftOvers.removeAtEnd(path)
         return path
     }
 

@@ -238,7 +238,7 @@ extension LogCoverage {
 
 extension ChildProcess {
     /// Waits for its end. Cancellation kills it, and its children: it leads a session of its own.
-    func endedOrKilled() async -> End {
+    func endedOrKilled() async -> Subprocess.End {
         await withTaskCancellationHandler {
             await ended()
         } onCancel: {

@@ -1,9 +1,9 @@
 import Base
-import CQuarterdeckProcesses
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
+import QuarterdeckProcesses
 import QuarterdeckSystem
 
 extension OpenedCluster {
@@ -24,7 +24,7 @@ extension OpenedCluster {
             throw CommandFailure(description: "\(error)")
         }
         // Even a SIGKILL leaves nothing behind. Without the helper all other ends still clean up.
-        if host.isTemporary { _ = qd_remove_at_end(host.dataDirectory) }
+        if host.isTemporary { LeftOvers.removeAtEnd(host.dataDirectory) }
         // The name of its data directory distinguishes a playground from others.
         let name = options.dataDirectory?.fileName ?? (scenario?.isLesson == true ? "course" : "demo")
         var cluster = ClusterState(of: host, name: name, mode: isReadOnly ? .readOnly : .readWrite)

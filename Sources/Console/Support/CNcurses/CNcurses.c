@@ -16,7 +16,6 @@
 #include <locale.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -570,28 +569,4 @@ void qd_release_stderr(void) {
     captured_fd = original_stderr = -1;
 }
 
-// MARK: Processes
-
-pid_t qd_spawn(char *const arguments[]) {
-    posix_spawnattr_t attributes;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_init(&actions);
-    sigset_t none, standard;
-    sigemptyset(&none);
-    sigemptyset(&standard);
-    qd_add_caught_signals(&standard);
-    sigaddset(&standard, SIGPIPE);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &standard);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-    if (original_stderr >= 0) posix_spawn_file_actions_adddup2(&actions, original_stderr, STDERR_FILENO);
-    qd_keep_files(&actions);
-    pid_t pid = 0;
-    int error = posix_spawnp(&pid, arguments[0], &actions, &attributes, arguments, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    return error ? -error : pid;
-}
-
-bool qd_has_ended(pid_t pid, int *status) { return waitpid(pid, status, WNOHANG) == pid; }
+int qd_original_stderr(void) { return original_stderr >= 0 ? original_stderr : STDERR_FILENO; }

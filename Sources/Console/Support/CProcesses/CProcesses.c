@@ -33,7 +33,7 @@ void qd_set_file_limit(uint64_t soft) {
 
 int qd_sync_file_system(int descriptor) { return syncfs(descriptor); }
 
-void qd_keep_files(posix_spawn_file_actions_t *actions) {
+static void keep_files(posix_spawn_file_actions_t *actions) {
 #if defined(__GLIBC__) && __GLIBC_PREREQ(2, 34)
     posix_spawn_file_actions_addclosefrom_np(actions, 3);
 #else
@@ -46,39 +46,14 @@ void qd_keep_files(posix_spawn_file_actions_t *actions) {
 /// Room for what a program says while nobody reads (we are stopped by ^Z): several minutes of a node's log.
 #define PIPE_BYTES (1 << 20)
 
-static void close_pipe(int ends[2]) {
-    if (ends[0] >= 0) close(ends[0]), close(ends[1]);
+bool qd_pipe(int ends[2], bool is_large) {
+    if (pipe2(ends, O_CLOEXEC) != 0) return false;
+    if (is_large) fcntl(ends[1], F_SETPIPE_SZ, PIPE_BYTES);
+    return true;
 }
 
-static pid_t start(char *const arguments[], char *const environment[], int *input, int *output, int *errors, short flags);
-
-pid_t qd_start_child(char *const arguments[], char *const environment[], int *input, int *output) {
-    return qd_start_filter(arguments, environment, input, output, NULL);
-}
-
-pid_t qd_start_filter(char *const arguments[], char *const environment[], int *input, int *output, int *errors) {
-    return start(arguments, environment, input, output, errors, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSID);
-}
-
-pid_t qd_start_asking(char *const arguments[], int *input, int *output, int *errors) {
-    static const int spared[] = {SIGINT, SIGQUIT, SIGHUP};
-    enum { COUNT = sizeof spared / sizeof *spared };
-    // A program inherits what is ignored. These signals reach the whole job, and the tunnel has to last until we have cleaned up.
-    struct sigaction ignore = {.sa_handler = SIG_IGN}, before[COUNT];
-    for (int i = 0; i < COUNT; i++) sigaction(spared[i], &ignore, &before[i]);
-    pid_t pid = start(arguments, NULL, input, output, errors, 0);
-    for (int i = 0; i < COUNT; i++) sigaction(spared[i], &before[i], NULL);
-    return pid;
-}
-
-static pid_t start(char *const arguments[], char *const environment[], int *input, int *output, int *errors, short flags) {
-    int in[2] = {-1, -1}, out[2] = {-1, -1}, err[2] = {-1, -1};
-    if ((input != NULL && pipe2(in, O_CLOEXEC) != 0) || pipe2(out, O_CLOEXEC) != 0 || (errors != NULL && pipe2(err, O_CLOEXEC) != 0)) {
-        int error = errno;
-        close_pipe(in), close_pipe(out), close_pipe(err);
-        return -error;
-    }
-    fcntl(out[1], F_SETPIPE_SZ, PIPE_BYTES);
+pid_t qd_spawn(char *const arguments[], char *const environment[], const int files[3], bool is_detached,
+               bool is_spared, bool inherits_files) {
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_t actions;
     posix_spawnattr_init(&attributes);
@@ -88,64 +63,27 @@ static pid_t start(char *const arguments[], char *const environment[], int *inpu
     sigfillset(&every);
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setsigdefault(&attributes, &every);
+    short flags = (is_spared ? 0 : POSIX_SPAWN_SETSIGDEF) | (is_detached ? POSIX_SPAWN_SETSID : 0);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | flags);
-    if (input != NULL) posix_spawn_file_actions_adddup2(&actions, in[0], STDIN_FILENO);
-    else posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    posix_spawn_file_actions_adddup2(&actions, out[1], STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, errors != NULL ? err[1] : out[1], STDERR_FILENO);
-    qd_keep_files(&actions);
+    for (int i = 0; i < 3; i++) {
+        if (files[i] < 0) posix_spawn_file_actions_addopen(&actions, i, "/dev/null", i == 0 ? O_RDONLY : O_WRONLY, 0);
+        else if (files[i] != i) posix_spawn_file_actions_adddup2(&actions, files[i], i);
+    }
+    if (!inherits_files) keep_files(&actions);
+    // A program inherits the signals that are ignored.
+    static const int spared[] = {SIGINT, SIGQUIT, SIGHUP};
+    struct sigaction ignore = {.sa_handler = SIG_IGN}, before[3];
+    for (int i = 0; is_spared && i < 3; i++) sigaction(spared[i], &ignore, &before[i]);
     pid_t pid = 0;
-    int error = posix_spawn(&pid, arguments[0], &actions, &attributes, arguments, environment != NULL ? environment : environ);
+    int error = posix_spawnp(&pid, arguments[0], &actions, &attributes, arguments, environment ? environment : environ);
+    for (int i = 0; is_spared && i < 3; i++) sigaction(spared[i], &before[i], NULL);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
-    if (error) {
-        close_pipe(in), close_pipe(out), close_pipe(err);
-        return -error;
-    }
-    close(out[1]);
-    if (input != NULL) {
-        close(in[0]);
-        *input = in[1];
-    }
-    if (errors != NULL) {
-        close(err[1]);
-        *errors = err[0];
-    }
-    *output = out[0];
-    return pid;
+    return error ? -error : pid;
 }
 
 bool qd_end_with_parent(pid_t parent) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     // The parent may have ended before the call.
     return getppid() == parent;
-}
-
-bool qd_remove_at_end(const char *path) {
-    int ends[2];
-    if (path[0] != '/' || path[1] == 0 || pipe2(ends, O_CLOEXEC) != 0) return false;
-    posix_spawnattr_t attributes;
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_init(&actions);
-    sigset_t none;
-    sigemptyset(&none);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    // A session of its own: neither ^C nor a closed window reaches it, and it holds no terminal.
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
-    posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    qd_keep_files(&actions);
-    char *const arguments[] = {"/bin/sh", "-c",
-                               // Nodes that end at the same moment may still be making files while it removes them.
-                               "read -r end; n=0; while rm -rf -- \"$1\"; [ -e \"$1\" ] && [ $n -lt 50 ]; do n=$((n + 1)); sleep 0.1; done", "sh", (char *)path, NULL};
-    pid_t pid = 0;
-    int error = posix_spawn(&pid, arguments[0], &actions, &attributes, arguments, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attributes);
-    close(ends[0]);
-    // The writing end stays open until this process ends; nothing is ever written to it.
-    if (error) close(ends[1]);
-    return error == 0;
 }

@@ -5,39 +5,26 @@ import Synchronization
 /// One life of a child process that must not outlive this one: however this process ends, the system kills the child (see
 /// `qd_end_with_parent`; the program that is started must ask for that). Everything it prints arrives as lines.
 package final class ChildProcess: Sendable {
-    /// How a process ended, as `waitpid` tells it.
-    package struct End: Hashable, Sendable {
-        package var status: Int32
-        package init(status: Int32) { self.status = status }
-        package var signal: Int32? { status & 0x7f == 0 ? nil : status & 0x7f }
-        package var code: Int32 { status >> 8 & 0xff }
-        package var text: String { signal.map { "signal \($0)" } ?? "exit \(code)" }
-    }
-
-    /// A program that could not be started. One line.
-    package struct StartError: Error, CustomStringConvertible {
-        package let description: String
-    }
-
     /// Ours, without what etcd's program (and ours) would take for its configuration.
     package static var nodeEnvironment: [String: String] {
         ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD_") || $0.key == "ETCD_UNSUPPORTED_ARCH" }
     }
 
-    package let pid: pid_t
+    private let process: Subprocess
+    package var pid: pid_t { process.pid }
     private struct State {
         var input: Int32?
-        var end: End?
-        var waiting: [CheckedContinuation<End, Never>] = []
+        var end: Subprocess.End?
+        var waiting: [CheckedContinuation<Subprocess.End, Never>] = []
     }
     private let state: Mutex<State>
     /// Writes wait here while the process does not read (it is paused).
     private let writer: DispatchQueue
 
-    private init(pid: pid_t, input: Int32?) {
-        self.pid = pid
-        state = Mutex(State(input: input))
-        writer = DispatchQueue(label: "input of process \(pid)")
+    private init(_ process: Subprocess) {
+        self.process = process
+        state = Mutex(State(input: process.input >= 0 ? process.input : nil))
+        writer = DispatchQueue(label: "input of process \(process.pid)")
     }
 
     /// Longer lines are cut.
@@ -46,24 +33,20 @@ package final class ChildProcess: Sendable {
     /// - Parameters:
     ///   - command: the first is the path of the program.
     ///   - line, ended: called from a thread of the process's own; all lines come before the end.
-    /// - Throws: `StartError`.
+    /// - Throws: `Subprocess.StartError`.
     package static func start(_ command: [String], environment: [String: String], takesInput: Bool, line: @escaping @Sendable (String) -> Void,
-                      ended: @escaping @Sendable (ChildProcess, End) -> Void) async throws -> ChildProcess {
+                      ended: @escaping @Sendable (ChildProcess, Subprocess.End) -> Void) async throws -> ChildProcess {
         try await withCheckedThrowingContinuation { continuation in
             // The thread that starts the process also waits for its end: what kills the child when we die watches the thread, not the process.
             startThread {
-                var arguments: [UnsafeMutablePointer<CChar>?] = command.map { strdup($0) } + [nil]
-                var variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0)=\($1)") } + [nil]
-                var input: Int32 = -1, output: Int32 = -1
-                let pid = takesInput ? qd_start_child(&arguments, &variables, &input, &output) : qd_start_child(&arguments, &variables, nil, &output)
-                for string in arguments + variables { free(string) }
-                guard pid > 0 else {
-                    return continuation.resume(throwing: StartError(description: "\(command[0]): \(String(cString: strerror(-pid)).lowercased())"))
-                }
-                let process = ChildProcess(pid: pid, input: takesInput ? input : nil)
+                let started: Subprocess
+                do {
+                    started = try Subprocess(command, environment: environment, input: takesInput ? .pipe : .nothing)
+                } catch { return continuation.resume(throwing: error) }
+                let process = ChildProcess(started)
                 continuation.resume(returning: process)
-                readLines(output, line)
-                close(output)
+                readLines(started.output, line)
+                close(started.output)
                 process.waitForEnd { ended(process, $0) }
             }
         }
@@ -84,17 +67,12 @@ package final class ChildProcess: Sendable {
         if !rest.isEmpty { line(String(decoding: rest, as: UTF8.self)) }
     }
 
-    private func waitForEnd(_ tell: (End) -> Void) {
-        var info = siginfo_t()
-        // The number stays taken until the second call, which nobody can signal across.
-        while waitid(P_PID, id_t(pid), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
-        let (end, waiting) = state.withLock { state in
-            var status: Int32 = 0
-            while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-            let end = End(status: status)
+    private func waitForEnd(_ tell: (Subprocess.End) -> Void) {
+        let end = process.wait()
+        let waiting = state.withLock { state in
             state.end = end
             defer { state.waiting = [] }
-            return (end, state.waiting)
+            return state.waiting
         }
         // Behind the last write: none may meet another file under this number.
         closeInput()
@@ -104,17 +82,17 @@ package final class ChildProcess: Sendable {
 
     // MARK: From any thread
 
-    package var end: End? { state.withLock { $0.end } }
+    package var end: Subprocess.End? { state.withLock { $0.end } }
 
     /// Nothing happens when the process has ended.
-    package func signal(_ number: Int32) { state.withLock { if $0.end == nil { kill(pid, number) } } }
+    package func signal(_ number: Int32) { process.signal(number) }
 
     /// For a process that runs under `qd_keep_tree`: it and all that it started are killed.
     package func killTree() { signal(qd_tree_signal()) }
 
-    package func ended() async -> End {
+    package func ended() async -> Subprocess.End {
         await withCheckedContinuation { continuation in
-            let end = state.withLock { state -> End? in
+            let end = state.withLock { state -> Subprocess.End? in
                 if state.end == nil { state.waiting.append(continuation) }
                 return state.end
             }
@@ -123,7 +101,7 @@ package final class ChildProcess: Sendable {
     }
 
     /// The end, if it comes in time. With `isCancellable`, a cancelled task stops waiting.
-    package func ended(withinMilliseconds milliseconds: Int, isCancellable: Bool = false) async -> End? {
+    package func ended(withinMilliseconds milliseconds: Int, isCancellable: Bool = false) async -> Subprocess.End? {
         let deadline = ContinuousClock.now + .milliseconds(milliseconds)
         while true {
             if let end { return end }

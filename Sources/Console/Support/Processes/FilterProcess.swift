@@ -1,4 +1,3 @@
-import CQuarterdeckProcesses
 import QuarterdeckPlatform
 import Synchronization
 
@@ -12,16 +11,11 @@ package final class FilterProcess: @unchecked Sendable {
         package var description: String
     }
 
-    private struct State {
-        var hasEnded = false
-        /// The last of what it complained about.
-        var complaints: [UInt8] = []
-    }
-
     private static let complaintBytes = 4 << 10
-    private let pid: pid_t
+    private let process: Subprocess
     private let command: String
-    private let state = Mutex(State())
+    /// The last of what it complained about.
+    private let complaints = Mutex<[UInt8]>([])
     private var input: Int32 = -1
     private var output: Int32 = -1
     /// Given back when the complaints have ended.
@@ -33,17 +27,15 @@ package final class FilterProcess: @unchecked Sendable {
     package init(shell command: String, takesInput: Bool) throws(Failure) {
         // A command that ends early must not end us. Where signals are handled already this changes nothing.
         FilterProcess.ignoreBrokenPipes
-        let words: [String] = ["/bin/sh", "-c", command]
-        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-        defer { for argument in arguments { free(argument) } }
-        var into: Int32 = -1, out: Int32 = -1, complaints: Int32 = -1
-        let pid = takesInput ? qd_start_filter(&arguments, nil, &into, &complaints, nil) : qd_start_filter(&arguments, nil, nil, &out, &complaints)
-        guard pid > 0 else { throw Failure(description: "/bin/sh: \(String(cString: strerror(-pid)).lowercased())") }
-        (self.pid, self.command, input, output) = (pid, command, into, out)
-        let descriptor = complaints
+        do {
+            process = try Subprocess(
+                ["/bin/sh", "-c", command], input: takesInput ? .pipe : .nothing, errors: takesInput ? .output : .pipe)
+        } catch { throw Failure(description: "\(error)") }
+        (self.command, input, output) = (command, process.input, takesInput ? -1 : process.output)
+        let descriptor = takesInput ? process.output : process.errors
         startThread { [self] in
             while let piece = try? FileReader.piece(of: descriptor), !piece.isEmpty {
-                state.withLock { $0.complaints = Array(($0.complaints + piece).suffix(FilterProcess.complaintBytes)) }
+                complaints.withLock { $0 = Array(($0 + piece).suffix(FilterProcess.complaintBytes)) }
             }
             close(descriptor)
             isQuiet.signal()
@@ -84,23 +76,15 @@ package final class FilterProcess: @unchecked Sendable {
         if input >= 0 { close(input) }
         input = -1
         isQuiet.wait()
-        var info = siginfo_t()
-        // The number stays taken until the second call, which nobody can signal across.
-        while waitid(P_PID, id_t(pid), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
-        let (status, said) = state.withLock { state in
-            var status: Int32 = 0
-            while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-            state.hasEnded = true
-            return (status, state.complaints)
-        }
-        guard status != 0 else { return }
+        let end = process.wait()
+        guard end.status != 0 else { return }
+        let said = complaints.withLock { $0 }
         let lines = String(decoding: said, as: UTF8.self).split(whereSeparator: \.isNewline).map { $0.trimmedOfBlanks }.filter { !$0.isEmpty }
-        let end = ChildProcess.End(status: status).text
         // The first words say which one it is.
         let name = command.count > 40 ? command.prefix(40) + "…" : command[...]
-        throw Failure(description: "\(name): \(end)" + (lines.last.map { ": \($0.prefix(400))" } ?? ""))
+        throw Failure(description: "\(name): \(end.text)" + (lines.last.map { ": \($0.prefix(400))" } ?? ""))
     }
 
     /// Kills it with all that it started: it leads a session of its own. From any thread.
-    package func stop() { state.withLock { if !$0.hasEnded { kill(-pid, SIGKILL) } } }
+    package func stop() { process.signal(SIGKILL, toGroup: true) }
 }

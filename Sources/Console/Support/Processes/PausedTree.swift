@@ -6,7 +6,7 @@ package struct PausedTree: Sendable {
     private let waker: ChildProcess?
 
     /// Stops the descendants of `root`, and `root` itself unless `sparesRoot`.
-    /// - Throws: `ChildProcess.StartError`. All processes run again then.
+    /// - Throws: `Subprocess.StartError`. All processes run again then.
     package init(root: pid_t, sparesRoot: Bool = false) async throws {
         var stopped: Set<pid_t> = sparesRoot || kill(root, SIGSTOP) != 0 ? [] : [root]
         // A process may start another one before the signal reaches it.

@@ -1,4 +1,3 @@
-import CQuarterdeckProcesses
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
@@ -26,13 +25,13 @@ final class TunnelProcess {
         }
     }
 
-    let pid: pid_t
+    private let process: Subprocess
     var output: Stream
     var errors: Stream
     private var input: Int32
     private var hasEnded = false
-    /// A shell that ends the program if this process ends first, and the pipe whose end it waits for.
-    private var reaper: (pid: pid_t, input: Int32)?
+    /// A shell that ends the program if this process ends first. It waits for the end of its input.
+    private var reaper: Subprocess?
 
     /// - Parameters:
     ///   - command: a program in PATH, and its arguments.
@@ -41,13 +40,12 @@ final class TunnelProcess {
         // A program that ends early must not end us. Where signals are handled already this changes nothing.
         TunnelProcess.ignoreBrokenPipes
         let path = try TunnelProcess.path(of: command[0])
-        var arguments: [UnsafeMutablePointer<CChar>?] = ([path] + command.dropFirst()).map { strdup($0) } + [nil]
-        defer { for argument in arguments { free(argument) } }
-        var into: Int32 = -1, out: Int32 = -1, complaints: Int32 = -1
-        pid = asks ? qd_start_asking(&arguments, &into, &out, &complaints) : qd_start_filter(&arguments, nil, &into, &out, &complaints)
-        (input, output, errors) = (into, Stream(descriptor: out), Stream(descriptor: complaints))
-        guard pid > 0 else { throw CommandFailure(description: "\(path): \(String(cString: strerror(-pid)).lowercased())") }
-        for descriptor in [out, complaints] { _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK) }
+        do {
+            process = try Subprocess(
+                [path] + command.dropFirst(), input: .pipe, errors: .pipe, job: asks ? .asking : .detached)
+        } catch { throw CommandFailure(description: "\(error)") }
+        (input, output, errors) = (process.input, Stream(descriptor: process.output), Stream(descriptor: process.errors))
+        for file in [process.output, process.errors] { _ = fcntl(file, F_SETFL, fcntl(file, F_GETFL) | O_NONBLOCK) }
         startReaper()
     }
 
@@ -55,21 +53,13 @@ final class TunnelProcess {
     /// not read its input.
     private func startReaper() {
         let script = #"read -r line || { kill -TERM -$0 || kill -TERM $0; kill -CONT $0; } 2>/dev/null"#
-        let words: [String] = ["/bin/sh", "-c", script, "\(pid)"]
-        var arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
-        defer { for argument in arguments { free(argument) } }
-        var into: Int32 = -1
-        var out: Int32 = -1
-        let shell = qd_start_child(&arguments, nil, &into, &out)
-        guard shell > 0 else { return }
-        close(out)
-        reaper = (shell, into)
+        reaper = try? Subprocess(["/bin/sh", "-c", script, "\(process.pid)"], input: .pipe, output: .nothing)
     }
 
     private func stopReaper() {
         guard let reaper = reaper.take() else { return }
-        kill(reaper.pid, SIGKILL)
-        waitpid(reaper.pid, nil, 0)
+        reaper.signal(SIGKILL)
+        reaper.wait()
         close(reaper.input)
     }
 
@@ -78,7 +68,7 @@ final class TunnelProcess {
     private static let ignoreBrokenPipes: Void = { _ = signal(SIGPIPE, SIG_IGN) }()
 
     static func path(of program: String, in folders: String = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin") throws(CommandFailure) -> String {
-        guard let path = folders.split(separator: ":").map({ (folder: Substring) -> String in "\(folder)/\(program)" }).first(where: { access($0, X_OK) == 0 }) else {
+        guard let path = ProgramPath.find(program, in: ProgramPath.folders(["PATH": folders])) else {
             throw CommandFailure(description: "there is no \(program) in PATH: install it first")
         }
         return path
@@ -101,15 +91,13 @@ final class TunnelProcess {
         close(input)
         output.end()
         errors.end()
-        var status: Int32 = 0
         for attempt in 0..<100 {
-            if waitpid(pid, &status, WNOHANG) != 0 { return status }
-            if attempt == 50 { kill(pid, SIGTERM) }
+            if let end = process.poll() { return end.status }
+            if attempt == 50 { process.signal(SIGTERM) }
             usleep(attempt < 40 ? 500 : 10_000)
         }
-        kill(pid, SIGKILL)
-        waitpid(pid, &status, 0)
-        return status
+        process.signal(SIGKILL)
+        return process.wait().status
     }
 
     /// Runs a program to its end, without a terminal.
@@ -121,7 +109,7 @@ final class TunnelProcess {
         var output: [UInt8] = [], errors: [UInt8] = []
         while process.output.isOpen || process.errors.isOpen {
             guard ContinuousClock.now < deadline, output.count < 64 << 20 else {
-                kill(process.pid, SIGKILL)
+                process.process.signal(SIGKILL)
                 throw CommandFailure(description: "\(command[0]) gave no answer within \(seconds) s")
             }
             _ = process.wait(milliseconds: 100)

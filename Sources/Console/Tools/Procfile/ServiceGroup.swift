@@ -23,7 +23,7 @@ package final class ServiceGroup: Sendable {
         /// What it printed.
         case line(String)
         /// - isAsked: somebody told it to.
-        case ended(ChildProcess.End, isAsked: Bool)
+        case ended(Subprocess.End, isAsked: Bool)
         case notStarted(reason: String)
         /// It did not end in time.
         case killed
@@ -215,7 +215,7 @@ package final class ServiceGroup: Sendable {
         lookForRest()
     }
 
-    private func ended(_ index: Int, _ end: ChildProcess.End) {
+    private func ended(_ index: Int, _ end: Subprocess.End) {
         let isAsked = state.withLock { state in
             state.lives[index].end = end.text
             state.lives[index].hasFailed = end.status != 0 && !state.lives[index].isAsked

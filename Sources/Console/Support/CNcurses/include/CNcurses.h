@@ -120,10 +120,5 @@ bool qd_capture_stderr(void);
 void qd_trim_stderr(void);
 /// Standard error is what it was; what was captured (its end, if long) is printed there.
 void qd_release_stderr(void);
-
-// MARK: Processes
-
-/// Starts a program with all signals as they were by default, in the foreground of this terminal. Returns its pid or -errno.
-pid_t qd_spawn(char *const arguments[]);
-/// True once `pid` has ended; its status (as waitpid gives it) in `status`.
-bool qd_has_ended(pid_t pid, int *status);
+/// The standard error from before the capture.
+int qd_original_stderr(void);

@@ -10,21 +10,15 @@
 
 // MARK: Programs, from any thread
 
-/// Keeps our files from a program that is about to be started. Sockets of event loops are not all closed by exec, and a connection that we
-/// close stays open as long as somebody else has it.
-void qd_keep_files(posix_spawn_file_actions_t *actions);
-/// Starts a program that must end with us: signals as by default, in a session of its own (no terminal, no ^C), standard output and error
-/// in one pipe whose reading end comes in `output`, and, unless `input` is NULL, the writing end of its standard input there (else it reads
-/// nothing). `environment` NULL: ours. Returns its pid or -errno. The thread that calls must live as long as the program: see
-/// qd_end_with_parent.
-pid_t qd_start_child(char *const arguments[], char *const environment[], int *input, int *output);
-/// The same with standard error in a pipe of its own, unless `errors` is NULL.
-pid_t qd_start_filter(char *const arguments[], char *const environment[], int *input, int *output, int *errors);
-/// The same for a program that may ask the person something: it stays in our session and job, so it has the terminal, and ^C, ^\ and a closed
-/// window spare it. It should end when its standard input does.
-pid_t qd_start_asking(char *const arguments[], int *input, int *output, int *errors);
-/// Called by such a program: from now on it is killed when the thread that started it ends (where the system can do that), also while it is
-/// stopped. False when the parent is not `parent` any more: too late, and the caller should end.
+/// Both ends close at `exec`. False: see `errno`.
+bool qd_pipe(int ends[2], bool is_large);
+/// For `Subprocess`. `files` become standard input, output and error; -1 is /dev/null. `environment` NULL: ours.
+/// A detached program has a session of its own. A spared one ignores SIGINT, SIGQUIT and SIGHUP.
+/// Returns the pid or -errno.
+pid_t qd_spawn(char *const arguments[], char *const environment[], const int files[3], bool is_detached,
+               bool is_spared, bool inherits_files);
+/// Called by a program that must end with us: from now on it is killed when the thread that started it ends, also
+/// while it is stopped. False when the parent is not `parent` any more: too late, and the caller should end.
 bool qd_end_with_parent(pid_t parent);
 /// Runs a program in this process's stead and stays its parent until it and all that it started have ended, wherever they went: whoever leaves
 /// its group or session remains a descendant. Once the program has ended and nobody has its output open, the others are ended. Signals that arrive here go on to the program's group. All of them end with `parent`: they get
@@ -33,9 +27,6 @@ bool qd_end_with_parent(pid_t parent);
 int qd_keep_tree(pid_t parent, const char *name, char *const arguments[]);
 /// The signal that makes such a keeper kill everything at once.
 int qd_tree_signal(void);
-/// Starts a small process that removes the directory `path` when this one has ended, however it ended (also by SIGKILL): it waits for the
-/// end of a pipe that only we hold. False when it could not be started.
-bool qd_remove_at_end(const char *path);
 
 /// The path that `exec` was given for this process.
 const char *qd_started_path(void);

@@ -27,12 +27,12 @@ final class TestedProcess: Sendable {
             }, ended: { _, _ in })
     }
 
-    var end: ChildProcess.End? { keeper.end }
+    var end: Subprocess.End? { keeper.end }
 
     /// The last lines since the call before.
     func takeOutput() -> [String] { output.tail.withLock { exchange(&$0, with: OutputTail()).lines } }
 
-    func ended(within milliseconds: Int) async -> ChildProcess.End? {
+    func ended(within milliseconds: Int) async -> Subprocess.End? {
         await keeper.ended(withinMilliseconds: milliseconds, isCancellable: true)
     }
 
@@ -51,7 +51,7 @@ final class TestedProcess: Sendable {
     func descendants() -> Set<pid_t> { end == nil ? ProcessTree.descendants(of: keeper.pid) : [] }
 }
 
-extension ChildProcess.End {
+extension Subprocess.End {
     /// `with status 1`, `by signal 9`.
     var phrase: String { signal.map { "by signal \($0)" } ?? "with status \(code)" }
 }
