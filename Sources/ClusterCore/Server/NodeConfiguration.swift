@@ -25,7 +25,7 @@ public struct NodeURL: Hashable, Sendable, CustomStringConvertible {
             throw wrong("missing protocol scheme: expected http://host:port")
         }
         let scheme = text[..<separator.lowerBound].lowercased()
-        var rest = text[separator.upperBound...]
+        let rest = text[separator.upperBound...]
         switch scheme {
         case "http", "https": break
         case "unix", "unixs":
@@ -36,20 +36,15 @@ public struct NodeURL: Hashable, Sendable, CustomStringConvertible {
             return
         default: throw wrong("URL scheme must be http, https, unix, or unixs")
         }
-        if rest.hasSuffix("/") { rest = rest.dropLast() }
-        guard !rest.contains("/") else { throw wrong("URL must not contain a path") }
-        // A port that is not there is 0 to Go.
-        guard let colon = rest.lastIndex(of: ":"), let port = rest.hasSuffix(":") ? 0 : Int(rest[rest.index(after: colon)...]),
-              (0...65535).contains(port) else {
-            throw wrong("URL address does not have the form \"host:port\"")
-        }
-        var host = String(rest[..<colon])
+        guard !rest.dropLast().contains("/") else { throw wrong("URL must not contain a path") }
+        guard let address = MemberAddress(text) else { throw wrong("URL address does not have the form \"host:port\"") }
+        var host = address.host
         if host.hasPrefix("[") && host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
         guard !host.isEmpty else {
-            let remedy: String = "expected an address, as in http://127.0.0.1:\(port); 0.0.0.0 to listen on all"
+            let remedy: String = "expected an address, as in http://127.0.0.1:\(address.port); 0.0.0.0 to listen on all"
             throw wrong("unexpected empty host: \(remedy)")
         }
-        self.init(scheme: scheme, host: host, port: port)
+        self.init(scheme: scheme, host: host, port: address.port)
     }
 
     public var isSocketFile: Bool { scheme.hasPrefix("unix") }

@@ -1,3 +1,5 @@
+import QuarterdeckPlatform
+
 /// The address of a member: `http://10.0.0.1:2380`. Unix sockets (unix://) have no port and are not supported here.
 package struct MemberURL: Hashable, Sendable {
     package var isTLS: Bool
@@ -13,12 +15,10 @@ package struct MemberURL: Hashable, Sendable {
 
     /// nil: the cluster would refuse it, too.
     package init?(_ text: String) {
-        isTLS = text.hasPrefix("https://")
-        guard isTLS || text.hasPrefix("http://") else { return nil }
-        let rest = text.dropFirst(isTLS ? 8 : 7)
-        guard let colon = rest.lastIndex(of: ":"), colon != rest.startIndex, let port = Int(rest[rest.index(after: colon)...]), (1...65_535).contains(port) else { return nil }
-        host = String(rest[..<colon])
-        self.port = port
+        guard let address = MemberAddress(text), text.hasPrefix("http://") || text.hasPrefix("https://"),
+            !address.host.isEmpty, address.port > 0, address.path.isEmpty, !text.contains(where: "@?#".contains)
+        else { return nil }
+        self.init(isTLS: address.scheme == "https", host: address.host, port: address.port)
         let isBracketed = host.first == "[" && host.last == "]"
         guard isBracketed || host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "." || $0 == "-" || $0 == "_") }) else { return nil }
     }

@@ -88,14 +88,13 @@ enum MemberCommands {
         let urls = urls.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         for url in urls {
             let text = url.trimmedOfBlanks, place = text.firstRange(of: "://")
-            guard let place, ["http", "https", "unix", "unixs"].contains(text[..<place.lowerBound]) else {
+            guard let place, ["http", "https", "unix", "unixs"].contains(text[..<place.lowerBound].lowercased()) else {
                 throw Failure(.error, "URL scheme must be http, https, unix, or unixs: \(text)")
             }
-            let host = text[place.upperBound...].prefix { $0 != "/" }
-            guard let colon = host.lastIndex(of: ":"), host.first == "[" ? host[..<colon].last == "]" : !host[..<colon].contains(":") else {
+            guard let address = MemberAddress(text) else {
                 throw Failure(.error, "URL address does not have the form \"host:port\": \(text)")
             }
-            if host.endIndex != text.endIndex { throw Failure(.error, "URL must not contain a path: \(text)") }
+            if !address.path.isEmpty { throw Failure(.error, "URL must not contain a path: \(text)") }
         }
         return urls
     }
