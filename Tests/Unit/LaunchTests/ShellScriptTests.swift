@@ -88,6 +88,19 @@ import Testing
         #expect(compared > 150)
     }
 
+    @Test func aFunctionMayOrMayNotHaveAssigned() throws {
+        let found = try #require(start("A=1; B=2; f() { A=3; }; etcd $A $B"))
+        #expect(found.arguments.map(Variables.isKnown) == [false, true])
+    }
+
+    @Test(arguments: [
+        ("set -- --name a; etcd \"$@\"", true), ("a=(--name a); etcd --debug=true \"${a[@]}\"", true),
+        ("etcd --name $HOST --data-dir=$DATA", false),
+    ])
+    func anUnknownWordMayBeFlags(script: String, mayBeFlags: Bool) {
+        #expect(start(script)?.hasUnknownFlags == mayBeFlags)
+    }
+
     @Test func valuesThatDoubleBecomeUnknown() throws {
         let script = "A=x\n" + String(repeating: "A=$A$A\n", count: 100) + "etcd --name=$A"
         let found = try #require(start(script))

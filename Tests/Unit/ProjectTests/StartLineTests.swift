@@ -27,7 +27,7 @@ import Testing
     @Test(arguments: [
         "exec", "gosu etcd", "nice", "ionice -c2 -n0", "nohup", "su-exec etcd:etcd", "nice -n -19 ionice -c 2",
         "/sbin/tini -g --", "dumb-init --", "env -u A B=1", "taskset -c 0-3", "chrt -f 10", "exec sudo -u etcd",
-        "/docker-entrypoint.sh",
+        "/docker-entrypoint.sh", "sudo --user etcd", "numactl --cpunodebind 0 --interleave all", "env --chdir /data",
     ])
     func etcdIsFoundBehindAWrapper(wrapper: String) throws {
         let line: String = wrapper + " etcd --max-txn-ops 9"
@@ -42,6 +42,9 @@ import Testing
         "[ -d /data ] && exec etcd --max-txn-ops 1; mkdir /data && exec etcd --max-txn-ops 9",
         "etcd --max-txn-ops 1 & etcdctl user add a; kill $!; exec etcd --max-txn-ops 9",
         "etcd --max-txn-ops 9 || etcd --max-txn-ops 1",
+        "join() {\n etcd --max-txn-ops 1\n}\nexec etcd --max-txn-ops 9",
+        "function join { if true; then :; fi; etcd --max-txn-ops 1; }; exec etcd --max-txn-ops 9",
+        "main() { export ETCD_MAX_TXN_OPS=9; exec etcd; }; main",
         "etcd --version; etcd grpc-proxy start & etcd --max-txn-ops 9 &",
         "case $1 in\netcd) exec etcd --max-txn-ops 9;; esac", "set -a; ETCD_MAX_TXN_OPS=9; exec $NUMA etcd",
         "cd /data && export ETCD_MAX_TXN_OPS=9 && exec $BIN/etcd", "exec bash -euo pipefail -c \"etcd -max-txn-ops 9\"",

@@ -98,7 +98,7 @@ package struct ClusterImport: Sendable {
             try etcd.replaceFlags(withFile: text, path: path)
         }
         let urls = etcd.endpoints.map(\.text)
-        guard !urls.isEmpty else {
+        guard !urls.isEmpty, !etcd.mayHideAddress else {
             throw refusal("its client URLs are filled in when etcd starts: quarterdeck clusters add NAME ENDPOINT")
         }
         let name = ClusterBook.name(from: etcd.flags["name"] ?? host(of: urls[0]))

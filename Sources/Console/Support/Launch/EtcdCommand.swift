@@ -26,6 +26,13 @@ package struct EtcdCommand {
         self.environment = environment
     }
 
+    /// An argument that is not a flag's value is known only when the line runs, such as `"$@"`. It may be any flags.
+    package var hasUnknownFlags: Bool {
+        zip([""] + arguments, arguments).contains { before, word in
+            word.first == Variables.unknownMark && (!before.hasPrefix("-") || before.contains("="))
+        }
+    }
+
     /// The flags and `ETCD_` variables, by the flag's name without dashes. etcd ignores an empty variable.
     package var flags: [String: String] {
         var flags: [String: String] = [:]

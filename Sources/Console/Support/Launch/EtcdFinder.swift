@@ -11,10 +11,14 @@ package struct EtcdFinder {
     private static let shells: Set<String> = ["sh", "bash", "ash", "dash"]
     /// The programs that run the rest of their line, with the options that have their value in the next word.
     private static let wrappers: [String: Set<String>] = [
-        "exec": ["-a"], "env": ["-u", "-C"], "nohup": [], "setsid": [], "tini": ["-p", "-e"], "dumb-init": ["-r"],
+        "exec": ["-a"], "env": ["-u", "-C", "--unset", "--chdir"], "nohup": [], "setsid": [], "tini": ["-p", "-e"],
+        "dumb-init": ["-r", "--rewrite"],
         "nice": ["-n", "--adjustment"], "ionice": ["-c", "-n", "--class", "--classdata"], "taskset": [], "chrt": [],
-        "numactl": ["-C", "-N", "-m", "-i"], "gosu": [], "su-exec": [], "sudo": ["-u", "-g"],
-        "setpriv": ["--reuid", "--regid"],
+        "numactl": [
+            "-C", "-N", "-m", "-i", "-p", "--physcpubind", "--cpunodebind", "--membind", "--interleave", "--preferred",
+        ],
+        "gosu": [], "su-exec": [], "sudo": ["-u", "-g", "--user", "--group"],
+        "setpriv": ["--reuid", "--regid", "--groups", "--inh-caps", "--ambient-caps", "--bounding-set"],
     ]
     /// A user, a set of processors or a priority comes before their command.
     private static let wrappersWithOperand: Set<String> = ["gosu", "su-exec", "taskset", "chrt"]

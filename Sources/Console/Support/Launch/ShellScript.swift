@@ -8,7 +8,7 @@ struct ShellScript {
         var words: [String]
         /// The exported variables, and the assignments before the command's name.
         var environment: [String: String]
-        /// It is in a branch or a loop, or follows `||` or a test with `&&`.
+        /// It is in a branch, a loop or a function, or follows `||` or a test with `&&`.
         var isConditional: Bool
         var isInBackground: Bool
     }
@@ -26,6 +26,10 @@ struct ShellScript {
     private var exportsAll: Bool = false
     /// The open branches, loops and braces. A block inside a conditional one is conditional too.
     private var blocks: [(opener: String, isConditional: Bool)] = []
+    /// The next brace begins the body of a function.
+    private var definesFunction: Bool = false
+    /// The outermost open function: the number of blocks around it, and the variables before it.
+    private var function: (depth: Int, variables: [String: String])?
     /// The separator before the next command.
     private var separator: String = ";"
     /// The list of commands with `&&` has a test.
@@ -52,6 +56,7 @@ struct ShellScript {
             if assignments.isEmpty, words.isEmpty, end == "\n" || end == "(" { continue }
             defer { pass(end) }
             let isFunctionOrPattern: Bool = end == "(" || end == ")" && blocks.last?.opener == "case"
+            if end == "(", words.count == 1 { definesFunction = true }
             if words.isEmpty {
                 for (name, value) in assignments { assign(name, value) }
             } else if words[0] == "export" {
@@ -61,7 +66,7 @@ struct ShellScript {
                 followsTest = followsTest || ["[", "[[", "test"].contains(words[0])
                 return Command(
                     words: words, environment: exported.merging(assignments) { _, own in own },
-                    isConditional: isInBranch || followsTest, isInBackground: end == "&")
+                    isConditional: isInBranch || followsTest || function != nil, isInBackground: end == "&")
             }
         }
         return nil
@@ -117,6 +122,7 @@ struct ShellScript {
             } else {
                 words += fields(splits: name == nil || words.first != "export")
                 if words.count == 1, apply(keyword: words[0]) { words = [] }
+                if words.count == 2, words[0] == "function" { (words, definesFunction) = ([], true) }
             }
         }
         return (assignments, words)
@@ -130,9 +136,14 @@ struct ShellScript {
     /// - Returns: false if the word is not a keyword.
     private mutating func apply(keyword word: String) -> Bool {
         if Self.openers.contains(word) {
+            if definesFunction, function == nil { function = (blocks.count, variables) }
+            definesFunction = false
             blocks.append((word, word != "{" || isInBranch || separator == "&&"))
         } else if Self.closers.contains(word) {
             _ = blocks.popLast()
+            guard let (depth, before) = function, depth == blocks.count else { return true }
+            function = nil
+            for (name, value) in variables where before[name] != value { store(name, Variables.unknown(name)) }
         } else {
             return Self.fillers.contains(word)
         }

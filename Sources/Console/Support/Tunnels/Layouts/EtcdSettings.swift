@@ -17,6 +17,7 @@ package struct EtcdSettings {
     /// By etcd's names, without dashes.
     package private(set) var flags: [String: String]
     let environment: [String: String]
+    private var hasUnknownFlags: Bool
     /// They are from the manifest of a static pod.
     var isStaticPod = false
     /// The member's working directory.
@@ -27,6 +28,7 @@ package struct EtcdSettings {
         self.directory = directory ?? ""
         flags = command.flags.mapValues(Self.unmarked)
         environment = command.environment
+        hasUnknownFlags = command.hasUnknownFlags
     }
 
     /// Reads a file of `ETCD_` variables. nil: it does not have any.
@@ -57,7 +59,7 @@ package struct EtcdSettings {
         do { root = try YAMLFile.composeAsEtcd(text) } catch {
             throw CommandFailure(description: error.described(in: path))
         }
-        flags = [:]
+        (flags, hasUnknownFlags) = ([:], false)
         source = path
         // Go's JSON decoder ignores the case of names.
         let section = root?.mapping?.first { $0.key.string?.lowercased() == "client-transport-security" }?.value
@@ -76,6 +78,9 @@ package struct EtcdSettings {
     var namesAddress: Bool {
         ["advertise-client-urls", "listen-client-urls", "config-file"].contains { flags[$0] != nil }
     }
+
+    /// The client URL may be among arguments that only the running member knows.
+    package var mayHideAddress: Bool { hasUnknownFlags && !namesAddress }
 
     /// The member's client URLs. Empty: they have variables that only the running member knows.
     package var endpoints: [Endpoint] {
