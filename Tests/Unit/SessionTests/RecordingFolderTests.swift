@@ -97,6 +97,19 @@ import Testing
             try RecordingScan(path: file).history().omissions(zone: 0).joined().contains("ends in the middle of line"))
     }
 
+    @Test func aFileInUTF16IsReadByItsMarkOrRefused() throws {
+        try record(0..<20, try makeWriter())
+        let file = path + "/" + names[0]
+        let span = try RecordingScan(path: file).history().span
+        let units = try String(contentsOfFile: file, encoding: .utf8).data(using: .utf16LittleEndian)!
+        try (Data([0xff, 0xfe]) + units).write(to: URL(fileURLWithPath: file))
+        let marked = try RecordingScan(path: file).history()
+        #expect(marked.span == span && marked.omissions(zone: 0).isEmpty)
+        try units.write(to: URL(fileURLWithPath: file))
+        let error = #expect(throws: (any Error).self) { try RecordingScan(path: file).history() }
+        #expect(error.map { "\($0)".contains("save the file as UTF-8") } == true)
+    }
+
     @Test func findingsBeyondTheTotalLimitAreNamedAndReachedByTheirTime() {
         func kept(near moment: Moment?) -> [[Finding]] {
             FindingBudget.summaries(of: Array(Int64(0)..<100), near: moment, start: { time($0 * 900) }) { number, _ in

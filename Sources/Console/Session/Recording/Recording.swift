@@ -61,7 +61,8 @@ package struct Recording: Sendable {
 
     /// Reads the first line of a file.
     static func header(_ line: Data, path: String) throws -> RecordingHeader {
-        guard let probe = try? JSONDecoder().decode(Probe.self, from: line), probe.format == RecordingHeader.formatName else {
+        // JSONDecoder would guess UTF-16, in which a line feed is not one byte.
+        guard !line.contains(0), let probe = try? JSONDecoder().decode(Probe.self, from: line), probe.format == RecordingHeader.formatName else {
             throw CommandFailure(description: "\(path): not a recording of quarterdeck")
         }
         guard probe.version <= RecordingHeader.newestVersion else {
@@ -99,8 +100,13 @@ package struct Recording: Sendable {
 
     /// UTF-8 without a byte order mark. The recorder's own output is not copied.
     private static func plain(_ data: Data, _ path: String) throws -> Data {
-        guard TextFile.Encoding(data) != .utf8, data.count <= rewrittenLimitBytes else { return data }
-        do { return Data(try TextFile.text([UInt8](data)).utf8) } catch { throw CommandFailure(description: error.described(in: path)) }
+        do {
+            guard TextFile.Encoding(data) != .utf8, data.count <= rewrittenLimitBytes else {
+                try TextFile.refuseZeros(at: data)
+                return data
+            }
+            return Data(try TextFile.text([UInt8](data)).utf8)
+        } catch { throw CommandFailure(description: error.described(in: path)) }
     }
 
     private struct Probe: Decodable {
