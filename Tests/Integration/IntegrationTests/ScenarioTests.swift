@@ -67,6 +67,13 @@ extension Integration {
             return path
         }
 
+        @Test func aLeadStepEndsWhenTheNodeLeads() async throws {
+            let scratch = try Scratch()
+            let steps = ["n2", "n3", "n1"].map { "  - lead: \($0)\n  - expect: {leader: \($0)}\n" }.joined()
+            let played = try await play(try file("title: t\nsteps:\n" + steps, in: scratch))
+            #expect(played.status == 0, "\(played)")
+        }
+
         /// Tests may run as root. People do not.
         @Test func noPrivilegeIsNeeded() async throws {
             let scratch = try Scratch()

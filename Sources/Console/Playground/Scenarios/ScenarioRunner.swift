@@ -368,6 +368,10 @@ package final class ScenarioRunner: Sendable {
             guard nodes.count == 1 else { throw Failure("only one node can lead, not \(names(nodes))") }
             mark()
             try await stage.transferLeadership(to: nodes[0])
+            // The old leader responds before the followers have reported the new one.
+            try await until("until \(name(nodes[0])) leads", ScenarioRunner.startMilliseconds) {
+                await self.stage.freshViews().agreedLeader?.id == nodes[0]
+            }
             return "\(name(nodes[0])) leads"
         case .members(let order): return try await change(order)
         case .put(let key, let value, let times):
