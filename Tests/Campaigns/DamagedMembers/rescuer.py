@@ -34,13 +34,16 @@ class Claims:
     root_password: bytes
     has_lost_revisions: bool
     doubtful_keys: set[bytes]
+    # The first revision of a lost end, if the report names one.
+    lost_end: int | None
 
     @classmethod
     def from_json(cls, text: str) -> "Claims":
         report = json.loads(text)
         doubtful = {base64.b64decode(key) for key in report["doubtfulKeys"]}
         losses = ((report["rootPassword"] or "").encode(), bool(report["lostRevisions"]))
-        return cls(report["complete"], report["revision"], *losses, doubtful)
+        lost_end = min((lost["from"] for lost in report["lostRevisions"] if lost["to"] is None), default=None)
+        return cls(report["complete"], report["revision"], *losses, doubtful, lost_end)
 
     def agree_with(self, text: str) -> bool:
         if self.is_complete:

@@ -112,6 +112,9 @@ def judge_partial(result: Result, truth: Truth, claims: Claims, restored: Restor
     # key is also right if it has its last committed state.
     for committed in range(truth.revision, truth.history.revision + 1):
         wrong = wrong and wrong & differences(found, truth.history.keys(committed))
+    # The report may say that the writes from an earlier revision on are missing.
+    if claims.lost_end and claims.lost_end <= revision:
+        wrong &= differences(found, truth.history.keys(claims.lost_end - 1))
     unmarked = wrong - excused_keys(case, truth, found, expected) - claims.doubtful_keys
     if claims.has_lost_revisions:
         # The report cannot name a key of which no trace is left.

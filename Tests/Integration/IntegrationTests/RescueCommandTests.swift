@@ -235,6 +235,35 @@ extension Integration {
             }
         }
 
+        /// The result may then be ahead of the member's revisions.
+        @Test(.onPinnedEtcd) func aLostEndBeginsAtAnEntryOnWhichReleasesDiffer() async throws {
+            try await withMember(.v3_5) { member in
+                let client = member.client
+                for name in ["root", "app"] { try await client.addUser(name, password: "secret") }
+                try await client.addRole("root")
+                try await client.grantRole("root", to: "root")
+                try await client.enableAuth()
+                client.logIn(as: "root", password: "secret")
+                let database = try await member.committedDatabase()
+                client.logIn(as: "app", password: "secret")
+                let nested = Transaction(then: [.transaction(Transaction(then: [.put(PutCommand("/n", "1"))]))])
+                let open = try await client.txn(nested).header.revision
+                client.logIn(as: "root", password: "secret")
+                for number in 1...3 { try await client.put("/later/\(number)", "1") }
+                try await client.put("/torn", "TORN" + String(repeating: "x", count: 3_000))
+                try await member.kill()
+                try member.edit(member.database) { $0 = database }
+                try member.edit(member.segment) { bytes in
+                    bytes.resetBytes(in: bytes.firstRange(of: Data("TORN".utf8))!.upperBound..<bytes.count)
+                }
+
+                let result = try await member.run(
+                    [quarterdeck, "snapshot", "rescue", member.directory, member.scratch.file("rescued.db")])
+                #expect(result.text.contains("Some releases of etcd refuse"), "\(result.text)")
+                #expect(result.text.contains("Lost revisions: any from \(open.rawValue) on"), "\(result.text)")
+            }
+        }
+
         /// These two releases apply both requests, though the user does not have the right to them.
         @Test(.onPinnedEtcd, arguments: EtcdRelease.allCases)
         func theDatabaseShowsWhichPermissionsTheReleaseChecks(_ release: EtcdRelease) async throws {

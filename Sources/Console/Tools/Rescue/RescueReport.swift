@@ -46,8 +46,8 @@ package struct RescueReport: Sendable {
         try judgeNames(replay)
         try judgeContradictions(plan, trial)
         try judgeReplay(plan, replay)
-        try judgeOpenCases(plan, trial)
-        judgeEnd(directory, plan, trial)
+        let firstOpen: Revision? = try judgeOpenCases(plan, trial)
+        judgeEnd(directory, plan, trial, firstOpen: firstOpen)
         judgeUsers(replay)
         if engine == .etcd, !replay.start.ids.isEmpty {
             notes.append("etcd's database does not have checksums, so damage inside of an old value cannot be found.")
@@ -219,13 +219,14 @@ package struct RescueReport: Sendable {
     }
 
     /// If the database agrees with a later revision, an entry has gone as in the replay.
-    private mutating func judgeOpenCases(_ plan: RescuePlan, _ trial: Trial) throws {
+    /// - Returns: the first revision whose number may differ from the member's.
+    private mutating func judgeOpenCases(_ plan: RescuePlan, _ trial: Trial) throws -> Revision? {
         let tables = trial.replay.tables
         let open = trial.replay.openCases.filter {
             (trial.isReleaseOpen || $0.leniency.isEmpty) && $0.revision >= tables.confirmedThrough
                 && ($0.index > plan.newest.applied.index || !plan.isNewestSound || trial.outrunsDatabase)
         }
-        guard let first = open.first else { return }
+        guard let first = open.first else { return nil }
         problem(
             "Some releases of etcd refuse entry \(Format.count(first.index.rawValue)) and others apply it. "
                 + "The files do not show which one ran: check the doubtful keys.")
@@ -233,9 +234,12 @@ package struct RescueReport: Sendable {
         let deletions = open.flatMap { entry in entry.ranges.map { ($0, entry.revision) } }
         try doubtSurvivors(of: Dictionary(deletions) { $1 }, in: trial.replay)
         try doubtChanges(from: first.revision.next, in: tables)
+        return first.revision.next
     }
 
-    private mutating func judgeEnd(_ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial) {
+    private mutating func judgeEnd(
+        _ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial, firstOpen: Revision?
+    ) {
         let (log, applied) = (plan.log, plan.newest.applied.index)
         if log.files.isEmpty {
             problem(
@@ -248,7 +252,8 @@ package struct RescueReport: Sendable {
             return
         }
         if notice.lost.last?.to != nil || notice.lost.isEmpty {
-            notice.lost.append(.init(from: notice.revision.next, to: nil))
+            // If the replay has applied more than the member, a lost write may have a revision that the result has too.
+            notice.lost.append(.init(from: min(notice.revision.next, firstOpen ?? .limit), to: nil))
         }
     }
 
