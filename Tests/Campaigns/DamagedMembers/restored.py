@@ -7,7 +7,7 @@ from pathlib import Path
 from harness.errors import SetupError
 from harness.waiting import SETUP_SECONDS
 
-from .client import Call, Client
+from .client import Call, Client, login
 from .engines import Engine
 from .server import Server
 from .state import Keys, Tables, read_keys, read_tables
@@ -28,7 +28,8 @@ def read_file(
     with tempfile.TemporaryDirectory() as folder, Server(etcd, Path(folder, "restored")) as server:
         if not server.restore(file, *flags):
             return Restored("restore fails")
-        if not server.start().comes_up(seconds, lambda: server.answers(Call("Cluster/MemberList")) or server.serves()):
+        probes = [Call("Cluster/MemberList"), login(b"root", root_password)]
+        if not server.start().comes_up(seconds, lambda: server.answers(*probes) or server.serves()):
             return Restored("etcd does not start")
         try:
             with Client(server.port, seconds) as client:
