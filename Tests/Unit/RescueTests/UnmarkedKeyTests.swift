@@ -49,6 +49,28 @@ import Testing
         #expect(!result.report.notice.isComplete && result.doubtful == [victim])
     }
 
+    /// A server has continued on a tree that had lost a write. The audit cannot judge the keys before the log.
+    @Test func aForkFromAContradictedStartMakesOlderKeysDoubtful() throws {
+        var work = Workload(seed: 1, count: 0)
+        work.addPuts(0..<20)
+        work.add(.put, PutRequest(key: victim, value: Array("before the start".utf8)).encode)
+        work.addPuts(20..<30)
+        work.add(.compaction, CompactionRequest(revision: Revision(28)).encode)
+        work.addPuts(30..<40)
+        work.add(.put, PutRequest(key: Array("/after the start".utf8), value: [1]).encode)
+        work.addPuts(40..<45)
+        let member = try StoppedMember(.etcd, work.commands, logStart: 10, unapplied: 0)
+        let old = Array("key 2".utf8)
+
+        try member.damage("/after the start", in: member.database)
+        let forked = try member.rescue()
+        #expect(
+            forked.report.notice.problems.contains { $0.contains("two versions") } && !forked.doubtful.contains(old))
+        try member.damage("before the start", in: member.database)
+        let result = try member.rescue()
+        #expect(result.doubtful.contains(old) && result.report.notice.lost.first?.from == .first)
+    }
+
     /// The deletion depends on a key that is lost, so the replay takes the other branch.
     @Test(arguments: engines) func aRangeThatAGuessHasNotDeletedIsDoubtful(_ engine: MemberDirectory.Engine) throws {
         var work = Workload(seed: 1, count: 0)

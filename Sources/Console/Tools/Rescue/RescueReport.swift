@@ -188,9 +188,12 @@ package struct RescueReport: Sendable {
             "The files have two versions of revision \(Format.count(first)). A server may have started on damaged data."
         )
         for id in trial.conflicts { notice.doubts.keys.insert(try tables.key(of: id)) }
-        // Only a replay from before the fork is sure to follow the right branch.
+        // Only a replay from before the fork is sure to follow the right branch. A start that contradicts the
+        // log is damaged itself, also in keys that the audit cannot judge.
         let isInStart = replay.start.ids.last.map { tables[$0].position.revision >= first } ?? false
-        try doubtChanges(from: isInStart ? .first : first, in: tables)
+        let isStartWrong: Bool = !trial.differingKeys.isEmpty
+        if isStartWrong { notice.lost.insert(.init(from: .first, to: first), at: 0) }
+        try doubtChanges(from: isInStart || isStartWrong ? .first : first, in: tables)
     }
 
     private mutating func judgeReplay(_ plan: RescuePlan, _ replay: Replay) throws {
