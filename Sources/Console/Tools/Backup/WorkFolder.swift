@@ -9,10 +9,10 @@ package final class WorkFolder: Sendable {
     /// - Parameter parent: nil: `TMPDIR`, else /var/tmp, which is on a disk where /tmp may be in memory.
     package init(in parent: String? = nil) throws(PlaceFailure) {
         let parent = parent.map(Paths.expanded) ?? ProcessInfo.processInfo.environment["TMPDIR"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? "/var/tmp"
-        var template = Array((parent + "/quarterdeck-backup-XXXXXX").utf8CString)
-        guard mkdtemp(&template) != nil else { throw FileSink.failure("make a directory in", parent) }
-        path = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        path = parent + "/quarterdeck-backup-" + UUID().uuidString
+        // The remover comes first, so that a kill at any moment leaves no folder.
         LeftOvers.removeAtEnd(path)
+        guard mkdir(path, 0o700) == 0 else { throw FileSink.failure("make a directory in", parent) }
     }
 
     deinit { try? FileManager.default.removeItem(atPath: path) }
