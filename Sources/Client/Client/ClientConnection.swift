@@ -87,6 +87,8 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     /// Begins a call and returns its number; nil when the connection takes none.
     func start(_ path: [UInt8], metadata: [MetadataField], timeout: TimeSpan?, stays: Bool = false, receiver: CallReceiver) -> StreamID? {
         let metadata = configuration.acceptsOldState ? metadata + [ClientCore.oldState] : metadata
+        // A server would measure the limit in real time.
+        let timeout: TimeSpan? = configuration.clock.isReal ? timeout : nil
         guard takesCalls, let stream = session.startCall(path: path, metadata: metadata, timeout: timeout) else { return nil }
         receivers[stream] = receiver
         if stays { staying.insert(stream) }

@@ -13,6 +13,7 @@ final class ClientCore: @unchecked Sendable {
     // Sendable because other threads touch only the two constants and go through `loop` for the rest.
     let loop: any EventLoop
     let configuration: ClientConfiguration
+    let clock: ClientClock
     let pool: EndpointPool
     let metrics = ClientMetrics()
     let traffic = InboundTraffic()
@@ -48,6 +49,7 @@ final class ClientCore: @unchecked Sendable {
     init(loop: any EventLoop, configuration: ClientConfiguration) throws(EtcdError) {
         self.loop = loop
         self.configuration = configuration
+        clock = configuration.clock
         try configuration.checkUser()
         if let user = configuration.user, let password = configuration.password { login = (user, password) }
         let certificates = try ClientCertificates(loop: loop, configuration: configuration)

@@ -106,6 +106,9 @@ public struct ClientConfiguration: Sendable {
     package var keyGuard: KeyPrefixGuard?
     /// The `user-agent` of its calls.
     package var userAgent = "quarterdeck"
+    /// With a clock other than the real one, servers do not get the time limits of calls. A watch, a snapshot or
+    /// another stream then has no time limit.
+    package var clock: ClientClock = .real
 
     /// A configuration with every other setting at its default.
     public init(endpoints: [Endpoint]) { self.endpoints = endpoints }

@@ -29,13 +29,13 @@ extension EtcdClient {
         ttlSeconds: Int64 = 10, @_inheritActorContext _ body: @escaping @Sendable (LeaseID) async throws -> Result
     ) async throws -> Result {
         // From before the question, since the server counts from before its answer.
-        var asked = NIODeadline.now()
+        var asked = core.clock.now()
         let grant: LeaseGrant
         do {
             grant = try await grantLease(ttlSeconds: ttlSeconds, options: CallOptions(timeout: configuration.requestTimeout / 3))
         } catch let error as EtcdError where error.isTimeout {
             // The member may be one that never answers, and the next call goes to another. A lease that nobody knows of runs out.
-            asked = .now()
+            asked = core.clock.now()
             grant = try await grantLease(ttlSeconds: ttlSeconds)
         }
         let lease = grant.id
@@ -188,7 +188,7 @@ extension EtcdClient {
     private func giveBack(_ lease: LeaseID) async {
         await Task { [self] in
             let limit = configuration.requestTimeout
-            let end = ContinuousClock.now + .nanoseconds(limit.nanoseconds)
+            let end = core.clock.now() + .nanoseconds(limit.nanoseconds)
             // Several times, since the first member may be one that never answers.
             let options = CallOptions(timeout: limit / 3)
             var failures = 0
@@ -196,7 +196,7 @@ extension EtcdClient {
                 do {
                     try await revokeLease(lease, options: options)
                     return
-                } catch let error as EtcdError where error.isAccident && ContinuousClock.now < end {
+                } catch let error as EtcdError where error.isAccident && core.clock.now() < end {
                     failures += 1
                     try? await pause(after: failures)
                 } catch {
@@ -208,7 +208,7 @@ extension EtcdClient {
     }
 
     func pause(after failures: Int) async throws {
-        try await Task.sleep(for: .nanoseconds(core.backoff(attempt: failures).nanoseconds))
+        try await core.clock.sleep(for: .nanoseconds(core.backoff(attempt: failures).nanoseconds))
     }
 }
 

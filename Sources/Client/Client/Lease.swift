@@ -97,7 +97,9 @@ extension EtcdClient {
     ///   - worksUnread: also when nobody holds the result.
     func keepLeaseAlive(_ id: LeaseID, until deadline: NIODeadline, worksUnread: Bool = false) -> LeaseKeepAlive {
         let core = self.core
-        let entry = LeaseKeeper.Entry(id: id, deadline: deadline, loop: core.loop) { entry in core.leases.remove(entry) }
+        let entry = LeaseKeeper.Entry(id: id, deadline: deadline, clock: core.clock, loop: core.loop) { entry in
+            core.leases.remove(entry)
+        }
         core.loop.execute { core.leases.add(entry) }
         return LeaseKeepAlive(handle: StreamHandle(entry.buffer, of: self, worksUnread: worksUnread))
     }
@@ -151,7 +153,7 @@ private final class LeaseSingle: @unchecked Sendable {
     func start() {
         let limit = options.timeout ?? core.configuration.requestTimeout
         let bound = NIOLoopBound(self, eventLoop: core.loop)
-        timer = core.loop.scheduleTask(in: .nanoseconds(limit.nanoseconds)) {
+        timer = core.clock.schedule(in: .nanoseconds(limit.nanoseconds), on: core.loop) {
             let single = bound.value
             if let connection = single.call?.connection { single.core.pool.gaveNoAnswer(connection, within: NIODeadline.now() - single.askedAt) }
             single.finish(.failure(EtcdError.deadlineExceeded(last: single.last?.description)))
@@ -195,7 +197,8 @@ private final class LeaseSingle: @unchecked Sendable {
             if let error, core.pool.refusesCertificates(since: began) { return finish(.failure(error)) }
             last = error
             let bound = NIOLoopBound(self, eventLoop: core.loop)
-            core.loop.scheduleTask(in: core.backoff(attempt: attempts, after: error)) { bound.value.attempt() }
+            let wait: TimeAmount = core.backoff(attempt: attempts, after: error)
+            core.clock.schedule(in: wait, on: core.loop) { bound.value.attempt() }
         }
         call.start()
     }

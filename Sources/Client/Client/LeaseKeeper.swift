@@ -27,10 +27,13 @@ final class LeaseKeeper {
         fileprivate var patience: TimeAmount
         fileprivate var isRemoved = false
 
-        init(id: LeaseID, deadline: NIODeadline = .distantFuture, loop: any EventLoop, onAbandoned: @escaping @Sendable (Entry) -> Void) {
+        init(
+            id: LeaseID, deadline: NIODeadline = .distantFuture, clock: ClientClock = .real, loop: any EventLoop,
+            onAbandoned: @escaping @Sendable (Entry) -> Void
+        ) {
             self.id = id
             self.deadline = deadline
-            patience = deadline == .distantFuture ? .seconds(1) : Entry.patience(lasting: deadline - NIODeadline.now())
+            patience = deadline == .distantFuture ? .seconds(1) : Entry.patience(lasting: deadline - clock.now())
             buffer = StreamBuffer(
                 limit: .max, onRoom: {},
                 onAbandoned: { [weak self] in
@@ -147,13 +150,13 @@ final class LeaseKeeper {
         }
         guard !entries.isEmpty, !core.isClosed else { return }
         // Leases that expired while no server was reachable are lost.
-        let now = NIODeadline.now()
+        let now = core.clock.now()
         for id in entries.keys.sorted() where (entries[id] ?? []).contains(where: { $0.deadline <= now }) { expire(id) }
         guard !entries.isEmpty else { return }
         let bound = NIOLoopBound(self, eventLoop: core.loop)
         // The first failure goes to the next member at once, and the time of a lease is too short for long waits.
         let wait = failures == 1 ? .zero : min(core.backoff(attempt: failures), .milliseconds(500))
-        reconnect = core.loop.scheduleTask(in: wait) {
+        reconnect = core.clock.schedule(in: wait, on: core.loop) {
             bound.value.reconnect = nil
             bound.value.connect()
         }
@@ -172,7 +175,7 @@ final class LeaseKeeper {
         guard let same = entries[id] else { return }
         guard answer.ttl > 0 else { return expire(id) }
         let renewal = LeaseRenewal(header: ResponseHeader(answer.header), id: id, ttlSeconds: answer.ttl)
-        let now = NIODeadline.now()
+        let now = core.clock.now()
         // A longer lease is renewed as if it lasted this long.
         let time = TimeAmount.seconds(min(answer.ttl, LeaseKeeper.maxSeconds))
         for entry in same {
@@ -185,7 +188,7 @@ final class LeaseKeeper {
     private func schedule(_ entry: Entry, _ delay: TimeAmount) {
         entry.timer?.cancel()
         let bound = NIOLoopBound((self, entry), eventLoop: core.loop)
-        entry.timer = core.loop.scheduleTask(in: delay) {
+        entry.timer = core.clock.schedule(in: delay, on: core.loop) {
             let (keeper, entry) = bound.value
             keeper.due(entry)
         }
@@ -193,7 +196,7 @@ final class LeaseKeeper {
 
     private func due(_ entry: Entry) {
         guard !entry.isRemoved else { return }
-        let now = NIODeadline.now()
+        let now = core.clock.now()
         if entry.deadline <= now { return expire(entry.id) }
         if let askedAt = entry.askedAt, now - askedAt >= entry.patience {
             askElsewhere(since: askedAt)
@@ -205,7 +208,7 @@ final class LeaseKeeper {
 
     /// Asks as soon as there is a stream, and looks after the answer.
     private func ask(_ entry: Entry) {
-        let now = NIODeadline.now()
+        let now = core.clock.now()
         if isOpen, let call {
             call.send(encodedKeepAlive(entry.id))
             entry.askedAt = entry.askedAt ?? now
@@ -215,7 +218,7 @@ final class LeaseKeeper {
 
     private func askElsewhere(since start: NIODeadline) {
         guard isOpen, let call, let connection = call.connection else { return }
-        core.pool.gaveNoAnswer(connection, within: NIODeadline.now() - start)
+        core.pool.gaveNoAnswer(connection, within: core.clock.now() - start)
         // A server that is alone is asked again on the same stream.
         guard core.pool.memberCount > 1 else { return }
         formerCalls.append(call)

@@ -26,6 +26,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     private var timer: Scheduled<Void>?
     private var retryTimer: Scheduled<Void>?
     private var began = NIODeadline.uptimeNanoseconds(0)
+    /// On `core.clock`. All other times are real.
     private var deadline = NIODeadline.distantFuture
     /// The traffic at the start of the attempt, or at its last extension. nil: the deadline is fixed.
     private var traffic: (all: InboundTraffic.Mark, ownBytes: Int)?
@@ -61,7 +62,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         self.completion = completion
         began = .now()
         if let timeout = options.timeout ?? (method.stays ? nil : core.configuration.requestTimeout) {
-            deadline = began + .nanoseconds(timeout.nanoseconds)
+            deadline = (core.clock.isReal ? began : core.clock.now()) + .nanoseconds(timeout.nanoseconds)
         }
         scheduleTimer()
         beginAttempt()
@@ -71,13 +72,13 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     private func scheduleTimer() {
         var next = deadline
         if options.endpoint == nil, core.pool.memberCount > 1, !method.stays || options.endsWithoutLeader {
-            next = min(next, NIODeadline.now() + (method.stays ? UnaryCall.checkInterval : HealthCheck.patience))
+            next = min(next, core.clock.now() + (method.stays ? UnaryCall.checkInterval : HealthCheck.patience))
         }
         guard next < .distantFuture else { return }
         let bound = NIOLoopBound(self, eventLoop: core.loop)
-        timer = core.loop.scheduleTask(deadline: next) {
+        timer = core.clock.schedule(at: next, on: core.loop) {
             let call = bound.value
-            guard NIODeadline.now() < call.deadline || call.extendDeadline() else { return call.timeUp() }
+            guard call.core.clock.now() < call.deadline || call.extendDeadline() else { return call.timeUp() }
             call.checkMember()
             call.scheduleTimer()
         }
@@ -93,7 +94,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         let isArriving = options.endpoint == nil && received - ownBytes >= InboundTraffic.bulkBytes
         guard isArriving || core.traffic.hasDelayedCall(since: all) else { return false }
         traffic = (core.traffic.mark, received)
-        deadline = .now() + Self.extensionStep
+        deadline = core.clock.now() + Self.extensionStep
         return true
     }
 
@@ -223,7 +224,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if let usedToken { metadata.append(usedToken) }
         if asksForLeader { if metadata.isEmpty { metadata = ClientCore.onlyHasLeader } else { metadata.append(ClientCore.hasLeader) } }
         let now = NIODeadline.now()
-        var left: TimeSpan? = deadline == .distantFuture ? nil : TimeSpan(nanoseconds: (deadline - now).nanoseconds)
+        let rest: TimeAmount = deadline - (core.clock.isReal ? now : core.clock.now())
+        var left: TimeSpan? = deadline == .distantFuture ? nil : TimeSpan(nanoseconds: rest.nanoseconds)
         if let left, left.nanoseconds <= 0 { return timeUp() }
         if core.configuration.waitsForFullLink, method.isRepeatable {
             traffic = (core.traffic.mark, connection.receivedBytes)
@@ -265,8 +267,9 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
             let limit = core.configuration.maximumAnswerBytes
             error = error.markingLargeResponse(requestBytes: request.count, responseLimitBytes: limit)
         }
-        if deadline.mayHavePassedAtServer { core.doubtToken(usedToken) }
-        if status.isReset(at: deadline) {
+        let serverDeadline: NIODeadline = core.clock.isReal ? deadline : .distantFuture
+        if serverDeadline.mayHavePassedAtServer { core.doubtToken(usedToken) }
+        if status.isReset(at: serverDeadline) {
             return complete(.failure(EtcdError.deadlineExceeded(last: lastFailure?.description)))
         }
         if status.isNoLeader {
@@ -314,8 +317,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     }
 
     private func retry(after wait: TimeAmount) {
-        guard NIODeadline.now() + wait < deadline else { return }
+        guard core.clock.now() + wait < deadline else { return }
         let bound = NIOLoopBound(self, eventLoop: core.loop)
-        retryTimer = core.loop.scheduleTask(in: wait) { bound.value.beginAttempt() }
+        retryTimer = core.clock.schedule(in: wait, on: core.loop) { bound.value.beginAttempt() }
     }
 }

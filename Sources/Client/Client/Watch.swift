@@ -313,7 +313,8 @@ final class Watcher: StreamSource, @unchecked Sendable {
     private func tryAgain(after error: EtcdError? = nil) {
         failures += 1
         let bound = NIOLoopBound(self, eventLoop: core.loop)
-        retry = core.loop.scheduleTask(in: failures == 1 ? .zero : core.backoff(attempt: failures - 2, after: error)) { bound.value.start() }
+        let wait: TimeAmount = failures == 1 ? .zero : core.backoff(attempt: failures - 2, after: error)
+        retry = core.clock.schedule(in: wait, on: core.loop) { bound.value.start() }
     }
 
     private func isInterrupted() {
