@@ -27,6 +27,8 @@ package struct CallRhythm: Sendable {
         var isSilence: Bool
     }
 
+    /// Pauses and ages count the nodes' time.
+    var time: TimeHistory = TimeHistory()
     /// The seconds with calls, oldest first.
     private var seconds: [Second] = []
     /// The longest recent ones, the longest first.
@@ -41,10 +43,10 @@ package struct CallRhythm: Sendable {
     private(set) var silences: [ClosedRange<Moment>] = []
 
     /// The members that it used in the two minutes before its last call.
-    var nodes: [MemberID] { lastUses.filter { lastAt.since($0.value) < Limit.habit }.keys.sorted() }
+    var nodes: [MemberID] { lastUses.filter { isHabit($0.value, at: lastAt) }.keys.sorted() }
 
     /// The time from its first call to its last.
-    var age: TimeSpan { lastAt.since(firstAt ?? lastAt) }
+    var age: TimeSpan { time.nodeTime(from: firstAt ?? lastAt, to: lastAt) }
 
     /// Its longest ordinary pause. Three silences make a habit. nil: it has not called for long enough.
     var usualPause: TimeSpan? {
@@ -66,11 +68,12 @@ package struct CallRhythm: Sendable {
     }
 
     /// The figures of up to ten whole seconds before a time, or of three of its pauses if that is longer.
+    /// nil also after slow motion, whose rates are not comparable.
     func figures(before time: Moment) -> CallFigures? {
         let end = time.startOfSecond
         let length = max(.seconds(10), (usualPause ?? .zero) * 3).wholeSeconds
         let start = max(end.earlier(by: length), (firstAt ?? time).startOfNextSecond)
-        return start < end ? figures(ofSeconds: start..<end) : nil
+        return start < end && !self.time.wasSlowed(from: start, to: end) ? figures(ofSeconds: start..<end) : nil
     }
 
     /// - Parameter now: the time of the report.
@@ -91,7 +94,11 @@ package struct CallRhythm: Sendable {
         for time in times.sorted(by: { $0.lowerBound < $1.lowerBound }) {
             addActivity(time, isScheduled: isRenewal(at: time.lowerBound, in: report))
         }
-        lastUses = lastUses.filter { now.since($0.value) < Limit.habit || lastAt.since($0.value) < .seconds(1) }
+        lastUses = lastUses.filter { isHabit($0.value, at: now) || lastAt.since($0.value) < .seconds(1) }
+    }
+
+    private func isHabit(_ moment: Moment, at now: Moment) -> Bool {
+        time.nodeTime(from: moment, to: now) < Limit.habit
     }
 
     /// A report lists only some calls of a busy program. It counts as active throughout such a second, so that a
@@ -125,7 +132,7 @@ package struct CallRhythm: Sendable {
     /// Whether a call is the punctual renewal of a lease, after a pause of about a third of its time. An idle program
     /// makes no other calls.
     private func isRenewal(at time: Moment, in report: ProgramReport) -> Bool {
-        let pause = time.since(lastAt).wholeSeconds
+        let pause = self.time.nodeTime(from: lastAt, to: time).wholeSeconds
         guard pause >= .seconds(3),
             report.calls.contains(where: { $0.start == time && $0.operation == "keep-alive" })
         else { return false }
@@ -135,11 +142,11 @@ package struct CallRhythm: Sendable {
     private mutating func addActivity(_ time: ClosedRange<Moment>, isScheduled: Bool) {
         defer { lastAt = max(lastAt, time.upperBound) }
         guard firstAt != nil else { return firstAt = time.lowerBound }
-        let length = min(time.lowerBound.since(lastAt), Limit.pause)
+        let length = min(self.time.nodeTime(from: lastAt, to: time.lowerBound), Limit.pause)
         guard length > .zero else { return }
         let isSilence = !isScheduled && usualPause.map { CallFigures.isSilence(length, usual: $0) } ?? false
         if isSilence { silences = (silences + [lastAt...time.lowerBound]).suffix(Limit.silences) }
-        pauses.removeAll { lastAt.since($0.end) > Limit.habit }
+        pauses = pauses.filter { isHabit($0.end, at: lastAt) }
         let place = pauses.firstIndex { $0.length <= length } ?? pauses.count
         pauses.insert(Pause(end: time.lowerBound, length: length, isSilence: isSilence), at: place)
         if pauses.count > Limit.pauses { pauses.removeLast() }

@@ -8,8 +8,8 @@ package struct ClientAbsence: Hashable, Sendable {
     package var isOver: Bool
     /// A node or a fault closed its last connection, or the only node that knew it does not answer.
     package var hasLostConnection: Bool
-
-    package var length: TimeSpan { time.duration }
+    /// On the nodes' clocks.
+    package var length: TimeSpan
 
     /// Whole seconds while it grows.
     var lengthText: String { isOver || length < .seconds(1) ? Format.span(length) : Format.age(length) }
@@ -55,22 +55,26 @@ extension ClientProgram {
         guard !report.isConsole, report.summedPrograms == 0, report.waitStart == nil, let lag = reportLag
         else { return nil }
         if let since = disconnectedAt, since < now {
-            return ClientAbsence(time: since...now, isOver: false, hasLostConnection: true)
+            return absence(during: since...now, isOver: false, hasLostConnection: true)
         }
         guard let usual = rhythm.usualPause, !report.locks.contains(where: { $0.state == .waits }),
-            CallFigures.isSilence(now.earlier(by: lag).since(rhythm.lastAt), usual: usual)
+            CallFigures.isSilence(time.nodeTime(from: rhythm.lastAt, to: now.earlier(by: lag)), usual: usual)
         else { return nil }
-        return ClientAbsence(time: rhythm.lastAt...now, isOver: false, hasLostConnection: false)
+        return absence(during: rhythm.lastAt...now, isOver: false, hasLostConnection: false)
+    }
+
+    private func absence(during span: ClosedRange<Moment>, isOver: Bool, hasLostConnection: Bool) -> ClientAbsence {
+        ClientAbsence(time: span, isOver: isOver, hasLostConnection: hasLostConnection, length: time.nodeTime(in: span))
     }
 
     /// All absences that are known, oldest first.
     package func absences(at now: Moment) -> [ClientAbsence] {
-        let cuts = report.stalls.filter { $0.calls == 0 && $0.time.duration >= Self.reconnectTime }
-            .map { ClientAbsence(time: $0.time, isOver: true, hasLostConnection: true) }
+        let cuts = report.stalls.filter { $0.calls == 0 && time.nodeTime(in: $0.time) >= Self.reconnectTime }
+            .map { absence(during: $0.time, isOver: true, hasLostConnection: true) }
         let silences = rhythm.silences.filter { silence in
-            !cuts.contains { $0.time.overlaps(silence) && $0.length >= silence.duration / 2 }
+            !cuts.contains { $0.time.overlaps(silence) && $0.length >= time.nodeTime(in: silence) / 2 }
         }
-        let past = cuts + silences.map { ClientAbsence(time: $0, isOver: true, hasLostConnection: false) }
+        let past = cuts + silences.map { absence(during: $0, isOver: true, hasLostConnection: false) }
         return past.sorted { $0.time.lowerBound < $1.time.lowerBound } + (absence(at: now).map { [$0] } ?? [])
     }
 

@@ -33,6 +33,7 @@ package struct ClientBook: Sendable {
     /// Oldest first.
     private var ledgers: [Ledger] = []
     private var findings: [CallID: WriteFinding] = [:]
+    private var time: TimeHistory = TimeHistory()
     /// In the order of their first calls.
     package private(set) var programs: [ClientProgram] = []
     /// Grows whenever `programs` changes, so that a screen knows when to derive its figures again.
@@ -58,6 +59,12 @@ package struct ClientBook: Sendable {
     /// The label of the program's row. The console's own writes have its name.
     package func name(of author: WriteAuthor) -> String {
         programs.first { $0.report.identity.isSame(as: author.program) }?.label ?? author.program.title
+    }
+
+    /// Takes the speeds of a playground's time, by which its programs are judged.
+    package mutating func follow(_ time: TimeHistory) {
+        self.time = time
+        for index in programs.indices { programs[index].rhythm.time = time }
     }
 
     package mutating func hear(_ news: ClientNews) {
@@ -143,8 +150,13 @@ package struct ClientBook: Sendable {
         let live = ledgers.filter { !$0.isLost }
         let lag = live.isEmpty ? nil : live.allSatisfy(\.isShared) ? Self.sharedLag : Self.lag
         let now = ledgers.map(\.at).max() ?? .epoch
+        for index in programs.indices {
+            programs[index].rhythm.time = time
+            programs[index].dropSlowedLags(at: now)
+        }
         for index in programs.indices where !programs[index].report.isConsole {
             var rhythm = rhythms.removeValue(forKey: programs[index].id) ?? CallRhythm()
+            rhythm.time = time
             rhythm.add(programs[index].report, at: now)
             programs[index].rhythm = rhythm
             programs[index].reportLag = lag
@@ -155,7 +167,7 @@ package struct ClientBook: Sendable {
         for group in Dictionary(grouping: running, by: { programs[$0].name }).values where group.count > 1 {
             for index in group { programs[index].hasNamesake = true }
         }
-        locks.update(programs, releases: ledgers.flatMap(\.releases), at: now)
+        locks.update(programs, releases: ledgers.flatMap(\.releases), time: time, at: now)
     }
 
     /// A busy member may give up the search for a client's process. If the other members know exactly one process

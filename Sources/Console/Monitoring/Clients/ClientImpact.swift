@@ -26,7 +26,7 @@ package struct ClientImpact: Sendable {
     private static let callTime = TimeSpan.milliseconds(500)
 
     package var program: ClientProgram
-    /// Its longest time with a call that had no answer.
+    /// Its longest time with a call that had no answer, on the nodes' clocks.
     package var waited = TimeSpan.zero
     /// That time has not ended.
     package var isWaiting = false
@@ -49,11 +49,13 @@ package struct ClientImpact: Sendable {
     package init(_ program: ClientProgram, during window: ClosedRange<Moment>, recovery: Moment? = nil, now: Moment) {
         self.program = program
         hasLostLease = program.isPresent(at: now) && program.lostLease(at: now) != nil
+        let time: TimeHistory = program.time
         // Trouble that began earlier has another cause.
-        let start = recovery == nil ? Moment.epoch : window.lowerBound.earlier(by: Self.callTime)
+        let start = recovery == nil ? Moment.epoch : time.start(of: Self.callTime, endingAt: window.lowerBound)
         for wait in program.waits(at: now) where wait.overlaps(window) && wait.lowerBound >= start {
-            guard wait.duration > waited else { continue }
-            waited = wait.duration
+            let length: TimeSpan = time.nodeTime(in: wait)
+            guard length > waited else { continue }
+            waited = length
             isWaiting = wait.upperBound >= now
         }
         failedCalls = program.report.failedCalls.filter {
@@ -66,13 +68,13 @@ package struct ClientImpact: Sendable {
         hasEnded = program.report.hasEnded && program.report.runs == 1 && program.report.lastSeen <= window.upperBound
         // A program that was silent long before the fault is idle.
         let usual = program.rhythm.usualPause ?? .zero
-        let earliest = window.lowerBound.earlier(by: usual * 2 + .seconds(5))
+        let earliest = time.start(of: usual * 2 + .seconds(5), endingAt: window.lowerBound)
         // A slow program may first try the failed node some calls later.
-        let span = window.lowerBound...window.upperBound.later(by: min(usual * 2, Self.recoveryTime))
+        let span = window.lowerBound...time.moment(min(usual * 2, Self.recoveryTime), after: window.upperBound)
         absence = program.absences(at: now)
             .filter { $0.time.overlaps(span) && ($0.hasLostConnection || $0.time.lowerBound >= earliest) }
             // An absence counts from the last call or report that arrived.
-            .filter { $0.time.lowerBound >= start.earlier(by: usual + program.lostLedgerLag) }
+            .filter { $0.time.lowerBound >= time.start(of: usual + program.lostLedgerLag, endingAt: start) }
             .filter { $0.isOver || !program.report.hasEnded || program.report.runs > 1 }
             .max { ($0.isOver ? $0.length : .forever) < ($1.isOver ? $1.length : .forever) }
         measure(from: recovery ?? window.lowerBound, faultAt: window.lowerBound, now: now)
@@ -81,11 +83,13 @@ package struct ClientImpact: Sendable {
     private mutating func measure(from recovery: Moment, faultAt: Moment, now: Moment) {
         let rhythm = program.rhythm
         let first = recovery.startOfNextSecond
-        let last = first.later(by: max(Self.recoveryTime, (rhythm.usualPause ?? .zero) * 2).wholeSeconds)
+        let length: TimeSpan = max(Self.recoveryTime, (rhythm.usualPause ?? .zero) * 2).wholeSeconds
+        let last: Moment = program.time.moment(length, after: first).startOfSecond
         let early = program.report.calls.count { $0.failure == nil && $0.end >= recovery && $0.end < first }
         answeredCount = rhythm.figures(ofSeconds: first..<last).map { $0.answered + early }
         guard let lag = program.reportLag else { return }
         let reported = min(last, now.earlier(by: lag).startOfSecond)
+        guard !program.time.wasSlowed(from: faultAt, to: reported) else { return }
         guard first < reported, !program.report.hasEnded, let before = rhythm.figures(before: faultAt),
             let after = rhythm.figures(ofSeconds: first..<reported), after.setback(against: before) == .rarer
         else { return }
@@ -173,10 +177,17 @@ package struct ClientImpact: Sendable {
 }
 
 extension ClientProgram {
+    /// In slow motion a message travels for 50 ms, so a healthy cluster needs up to this time for a call: a follower
+    /// forwards it, the leader finishes one round and makes another, and the result returns.
+    private static let slowedCallTime: TimeSpan = .milliseconds(350)
+
     /// The times in which it had a slow call or connected again, in order and without overlaps.
     package func waits(at now: Moment) -> [ClosedRange<Moment>] {
-        var times = report.stalls.filter { $0.calls > 0 || $0.time.duration < Self.reconnectTime }.map(\.time)
+        var times = report.stalls.filter { $0.calls > 0 || time.nodeTime(in: $0.time) < Self.reconnectTime }.map(\.time)
         if let start = report.waitStart, start < now { times.append(start...now) }
+        times.removeAll {
+            time.wasSlowed(from: $0.lowerBound, to: $0.upperBound) && time.nodeTime(in: $0) < Self.slowedCallTime
+        }
         var joined: [ClosedRange<Moment>] = []
         for time in times.sorted(by: { $0.lowerBound < $1.lowerBound }) {
             guard let last = joined.last, time.lowerBound <= last.upperBound else {
@@ -191,7 +202,7 @@ extension ClientProgram {
     package func existed(during window: ClosedRange<Moment>, now: Moment) -> Bool {
         // The last call of a program that the fault has silenced was before the fault.
         let pause = rhythm.usualPause.map { $0 * 2 + lostLedgerLag } ?? .zero
-        let isSeen = isPresent(at: now) || report.lastSeen.later(by: pause) >= window.lowerBound
+        let isSeen = isPresent(at: now) || time.moment(pause, after: report.lastSeen) >= window.lowerBound
         let isCut = disconnectedAt.map { $0.later(by: reportLag ?? .zero) >= window.lowerBound } ?? false
         return report.firstSeen <= window.upperBound && (isSeen || isCut)
     }

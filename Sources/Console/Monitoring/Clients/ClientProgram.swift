@@ -7,6 +7,10 @@ package struct ClientProgram: Sendable {
     package static let consoleName = "this console"
     /// A program without a known process counts as present for this long after its last call.
     private static let presenceTime = TimeSpan.seconds(10)
+    /// A ledger's latencies are those of at most this time.
+    private static let latencyTime: TimeSpan = .seconds(60)
+    /// A ledger reports a watch as behind after this time.
+    private static let shortestLag: TimeSpan = .milliseconds(500)
 
     package private(set) var report: ProgramReport
     /// Never empty.
@@ -33,6 +37,9 @@ package struct ClientProgram: Sendable {
         (self.report.members, self.report.latency, self.report.watches) = ([], [], [])
         (self.report.leases, self.report.locks) = ([], [])
     }
+
+    /// Converts the wall times of its report into spans on the nodes' clocks.
+    package var time: TimeHistory { rhythm.time }
 
     package var id: ProgramSource { sources[0] }
     package func isCovered(by fault: ClientFault) -> Bool {
@@ -88,8 +95,10 @@ package struct ClientProgram: Sendable {
         return values.isEmpty ? 0 : Double(values.reduce(0, +)) / Double(values.count)
     }
 
-    /// The upper bound of the bucket, or the slowest call. nil: it has made no call lately.
+    /// The upper bound of the bucket, or the slowest call. nil: it has made no call lately, or slow motion has
+    /// stretched some of them.
     package func latency(_ share: Double) -> TimeSpan? {
+        if time.wasSlowed(from: report.lastSeen.earlier(by: Self.latencyTime), to: report.lastSeen) { return nil }
         var rest = report.latency.reduce(0) { $0 + Double($1.count) } * share
         for bucket in report.latency {
             rest -= Double(bucket.count)
@@ -112,7 +121,17 @@ package struct ClientProgram: Sendable {
     }
 
     package func liveLeases(at now: Moment) -> [LeaseReport] {
-        report.leases.filter { $0.state == .granted && !$0.isOverdue(at: now) }
+        report.leases.filter { $0.state == .granted && !time.isOverdue($0, at: now) }
+    }
+
+    /// A ledger reports a watch that is behind in real time. Slow motion must not make it so.
+    mutating func dropSlowedLags(at now: Moment) {
+        for (index, watch) in report.watches.enumerated() {
+            guard let start = watch.lagStart, time.wasSlowed(from: start, to: now),
+                time.nodeTime(from: start, to: now) < Self.shortestLag
+            else { continue }
+            (report.watches[index].behindSince, report.watches[index].behindRevisions) = (0, 0)
+        }
     }
 
     // MARK: Several ledgers
@@ -184,11 +203,6 @@ extension Array {
             if let place = places[key(other)] { combine(&self[place], other) } else { append(other) }
         }
     }
-}
-
-extension LeaseReport {
-    /// An election gives all leases their full time again, so that an overdue lease may still exist.
-    func isOverdue(at now: Moment) -> Bool { now.since(lastRenewal).wholeSeconds > ttl }
 }
 
 extension KeyRange {

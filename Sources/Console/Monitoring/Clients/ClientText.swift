@@ -88,7 +88,7 @@ package enum ClientText {
         -> [Detail]
     {
         let report = program.report
-        func age(_ start: Moment) -> String { Format.age(now.since(start)) }
+        func age(_ start: Moment) -> String { Format.age(program.time.nodeTime(from: start, to: now)) }
         // The smaller totals come last, so that they do not push failures and watches off the screen.
         let totals = usage(of: report)
         let (largest, smaller) = (totals.prefix(7).joined(separator: ", "), totals.dropFirst(7))
@@ -105,9 +105,9 @@ package enum ClientText {
             lines.append(Detail(topic: "watch", text: text, isTrouble: true))
         }
         for lease in report.leases.reversed() where lease.state != .revoked {
-            let isLive = lease.state == .granted && !lease.isOverdue(at: now)
+            let isLive = lease.state == .granted && !program.time.isOverdue(lease, at: now)
             guard isLive || isPresent && lease.renewals > 0 else { continue }
-            lines.append(Detail(topic: "lease", text: text(of: lease, at: now), isTrouble: !isLive))
+            lines.append(Detail(topic: "lease", text: text(of: lease, program.time, at: now), isTrouble: !isLive))
         }
         if report.hasMoreLeases { lines.append(Detail(topic: "lease", text: "it had more than are listed here")) }
         for (lock, isHeld) in book.locks.claims(of: program.id) {
@@ -138,8 +138,8 @@ package enum ClientText {
         }
     }
 
-    private static func text(of lease: LeaseReport, at now: Moment) -> String {
-        let age = Format.age(now.since(lease.lastRenewal))
+    private static func text(of lease: LeaseReport, _ time: TimeHistory, at now: Moment) -> String {
+        let age = Format.age(time.nodeTime(from: lease.lastRenewal, to: now))
         var parts = [Format.period(lease.ttl), "\(lease.renewals > 0 ? "renewed" : "granted") \(age) ago"]
         if lease.state == .gone { parts.append("gone") }
         let keys = lease.keys.map { Format.text($0.wrappedValue) }.joined(separator: " ")

@@ -53,13 +53,13 @@ extension ClientProgram {
             let texts = [start + detail + ".", start + "."]
             troubles.append(ClientTrouble(kind: kind, program: id, texts: texts, onset: onset))
         }
-        func age(_ start: Moment) -> String { Format.age(now.since(start)) }
+        func age(_ start: Moment) -> String { Format.age(time.nodeTime(from: start, to: now)) }
         if let call = report.lastV2Call, now.since(call.start) < .minutes(1) {
             let texts = ClientText.v2Sentences(about: label)
             troubles.append(ClientTrouble(kind: .v2API, program: id, texts: texts, onset: nil))
         }
         let recent = Self.watchGrace...Self.memory
-        for watch in lostWatches where recent.contains(now.since(watch.end)) {
+        for watch in lostWatches where recent.contains(time.nodeTime(from: watch.end, to: now)) {
             let range = ClientText.range(watch.key, watch.rangeEnd)
             add(
                 .lostWatch, "has not watched \(range) for \(age(watch.end))",
@@ -68,8 +68,8 @@ extension ClientProgram {
         if let lease = lostLease(at: now) {
             let ttl = Format.period(lease.ttl)
             let keys = lease.keys.first.map { ", with \(Format.text($0.wrappedValue))" } ?? ""
-            let onset =
-                lease.lastRenewal...lease.lastRenewal.later(by: lease.ttl.clamped(to: .zero ... .seconds(86_400)))
+            let life: TimeSpan = lease.ttl.clamped(to: .zero ... .seconds(86_400))
+            let onset = lease.lastRenewal...max(lease.lastRenewal, time.moment(life, after: lease.lastRenewal))
             if lease.state == .gone {
                 let deleted: String = lease.keys.first.map { "; \(Format.text($0.wrappedValue)) was deleted" } ?? ""
                 add(.lostLease, "lost its lease (TTL \(ttl)) and did not get a new one", deleted, onset: onset)
@@ -78,7 +78,7 @@ extension ClientProgram {
             }
         }
         for watch in openWatches {
-            guard let start = watch.lagStart, now.since(start) >= Self.watchLag else { continue }
+            guard let start = watch.lagStart, time.nodeTime(from: start, to: now) >= Self.watchLag else { continue }
             let range = ClientText.range(watch.key, watch.rangeEnd)
             let count = Format.plural(Int64(watch.behindRevisions), "revision")
             add(.laggingWatch, "is \(age(start)) behind on \(range)", ": its watch lags by \(count)")
@@ -92,7 +92,7 @@ extension ClientProgram {
             let fact =
                 "has listed \(ClientText.range(listing.key, listing.rangeEnd)) \(Format.count(listing.count)) times"
             add(
-                .relisting, "\(fact) in \(age(listing.start))",
+                .relisting, "\(fact) in \(Format.age(now.since(listing.start)))",
                 ", \(Format.bytes(listing.bytes)) each. A watch is cheaper")
         }
         return troubles
@@ -104,7 +104,7 @@ extension ClientProgram {
         guard !report.hasEnded, let absence = absence(at: now) else { return nil }
         let usual = rhythm.usualPause ?? .zero
         let start = absence.time.lowerBound
-        let isExplained = cluster.hasFailedNode(of: self, by: start.later(by: usual * 2 + .seconds(5)))
+        let isExplained = cluster.hasFailedNode(of: self, by: time.moment(usual * 2 + .seconds(5), after: start))
         let idle = max(.seconds(5), usual * 4)
         let shortest = isExplained || absence.hasLostConnection ? .seconds(1) : idle
         let longest = isExplained ? Self.memory : shortest + .minutes(1)
@@ -114,7 +114,7 @@ extension ClientProgram {
             absence.length >= shortest, absence.length <= longest
         else { return nil }
         let kind: ClientTrouble.Kind = absence.hasLostConnection ? .lostConnection : .silent
-        let onset = start...start.later(by: usual * 2 + .seconds(1))
+        let onset = start...max(start, time.moment(usual * 2 + .seconds(1), after: start))
         return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster), onset: onset)
     }
 
@@ -125,11 +125,11 @@ extension ClientProgram {
         let failed = report.failedCalls.filter { $0.end > start && cluster.failures[$0.member] != nil }
         let fact: String
         // The failure itself ends the calls that are open, so one moment of failures is not a trouble.
-        if let last = failed.last, failed.count > 1 && last.end.since(failed[0].end) > .milliseconds(500),
+        if let last = failed.last, time.nodeTime(from: failed[0].end, to: last.end) > .milliseconds(500),
             let name = cluster.names[last.member], let state = cluster.failures[last.member]
         {
             fact = "Calls of \(label) still go to \(name), which \(state), and fail."
-        } else if let wait = report.waitStart.map(now.since), wait >= .seconds(1) {
+        } else if let wait = report.waitStart.map({ time.nodeTime(from: $0, to: now) }), wait >= .seconds(1) {
             fact = "A call of \(label) has waited \(Format.age(wait))."
         } else {
             return nil
@@ -144,12 +144,13 @@ extension ClientProgram {
         let hasRenewedLostLease = report.failures.contains { $0.message == LedgerConnection.Failure.leaseGone }
         return report.leases.last { lease in
             let isLost =
-                lease.state == .gone || lease.state == .granted && lease.isOverdue(at: now.earlier(by: .seconds(1)))
+                lease.state == .gone
+                || lease.state == .granted && time.isOverdue(lease, at: now.earlier(by: .seconds(1)))
             let isKept = lease.renewals > 0 || lease.state == .gone && hasRenewedLostLease
-            guard isLost, isKept, now.since(lease.lastRenewal) < Self.memory else { return false }
+            guard isLost, isKept, time.nodeTime(from: lease.lastRenewal, to: now) < Self.memory else { return false }
             return !report.leases.contains { other in
                 other.start > lease.lastRenewal && other.id != lease.id
-                    && (other.renewals > 0 || !other.isOverdue(at: now))
+                    && (other.renewals > 0 || !time.isOverdue(other, at: now))
                     && (lease.keys.isEmpty || !other.keys.isEmpty)
             }
         }

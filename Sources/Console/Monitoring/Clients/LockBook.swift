@@ -122,7 +122,7 @@ package struct LockBook: Sendable {
     }
 
     /// - Parameter now: the time of the newest report.
-    mutating func update(_ programs: [ClientProgram], releases: [LockRelease], at now: Moment) {
+    mutating func update(_ programs: [ClientProgram], releases: [LockRelease], time: TimeHistory, at now: Moment) {
         guard !records.isEmpty || programs.contains(where: { !$0.report.locks.isEmpty }) else { return }
         let leases = Dictionary(programs.flatMap(\.report.leases).map { ($0.id, $0) }) {
             $0.lastRenewal < $1.lastRenewal ? $1 : $0
@@ -137,7 +137,7 @@ package struct LockBook: Sendable {
         for var record in all {
             let verdict = settle(record, rule.verdicts[record.name] ?? .undecided)
             if let holder = record.holder, !record.basis.isInferred {
-                note(holder, isLock: verdict.isLock, programs, leases, releases)
+                note(holder, isLock: verdict.isLock, programs, leases, releases, time)
             }
             guard verdict.isLock else { continue }
             record.isWanted = Self.isWanted(record, verdict, among: programs, at: now)
@@ -179,10 +179,11 @@ package struct LockBook: Sendable {
     {
         let isKept = lease?.renewals ?? 0 > 0 || lock.key.isNamedByRecipe || lastHolders[lock.name] != nil
         guard !lock.isSingleKey || isKept else { return nil }
+        let time: TimeHistory = program.time
         return LockClaim(
             program: program.id, lock: lock, process: program.report.identity.process, name: program.name,
-            isAlive: lease.map { $0.state == .granted && !$0.isOverdue(at: now) } ?? program.isPresent(at: now),
-            expiry: lease?.expiry, firstSeen: program.report.firstSeen, lastSeen: program.report.lastSeen)
+            isAlive: lease.map { $0.state == .granted && !time.isOverdue($0, at: now) } ?? program.isPresent(at: now),
+            expiry: lease.map(time.expiry), firstSeen: program.report.firstSeen, lastSeen: program.report.lastSeen)
     }
 
     private static func release(of lock: LockReport, in releases: [LockRelease]) -> LockRelease? {
@@ -195,14 +196,14 @@ package struct LockBook: Sendable {
 
     private mutating func note(
         _ holder: LockClaim, isLock: Bool, _ programs: [ClientProgram], _ leases: [LeaseID: LeaseReport],
-        _ releases: [LockRelease]
+        _ releases: [LockRelease], _ time: TimeHistory
     ) {
         let name = holder.lock.name
         guard let (last, heldSince) = lastHolders[name], last.program != holder.program else {
             let isSame = lastHolders[name]?.claim.lock == holder.lock
             return lastHolders[name] = (holder, (isSame ? lastHolders[name]?.since : nil) ?? holder.lock.start)
         }
-        let expiry = leases[last.lock.lease]?.expiry ?? last.expiry
+        let expiry = leases[last.lock.lease].map(time.expiry) ?? last.expiry
         // A call that replaces the key after its expiry does not show when the key ended. Only an event does.
         let release = Self.release(of: last.lock, in: releases).flatMap {
             $0.revision > 0 || $0.time < expiry ?? .distantFuture ? $0 : nil
@@ -212,8 +213,8 @@ package struct LockBook: Sendable {
         let end = release?.time ?? (isWaiting ? expiry : expiry.map { min($0, holder.lock.start) }) ?? holder.lock.start
         let start = isWaiting ? max(holder.lock.start, end) : holder.lock.start
         lastHolders[name] = (holder, start)
-        let hasExpired = expiry.map { $0.since(end) <= .milliseconds(200) } ?? false
-        guard hasExpired || end.since(heldSince) >= Self.leadershipTime else { return }
+        let hasExpired = expiry.map { time.nodeTime(from: end, to: $0) <= .milliseconds(200) } ?? false
+        guard hasExpired || time.nodeTime(from: heldSince, to: end) >= Self.leadershipTime else { return }
         guard isLock else { return }
         func label(_ claim: LockClaim) -> String {
             // The old holder may have ended, so that the new one is the only one of its name.
@@ -223,12 +224,9 @@ package struct LockBook: Sendable {
         takeovers.append(
             LockTakeover(
                 number: (takeovers.last?.number ?? 0) + 1, lock: name, at: start, from: label(last), to: label(holder),
-                gap: max(.zero, start.since(end)), isGapBound: release == nil && start > end, hasExpired: hasExpired)
+                gap: time.nodeTime(from: end, to: start), isGapBound: release == nil && start > end,
+                hasExpired: hasExpired)
         )
         if takeovers.count > Limit.takeovers { takeovers.removeFirst() }
     }
-}
-
-extension LeaseReport {
-    fileprivate var expiry: Moment { lastRenewal.later(by: max(.zero, ttl)) }
 }

@@ -81,7 +81,9 @@ package struct ClusterKnowledge: Sendable {
         case .willEnd(let id): presences[id].isEndedByUser = true
         case .clockFault(let id): injectClockFault(id)
         case .faults(let active): elections.setFaults(active, before: exchange(&faults, with: active), at: now)
-        case .time(let time): elections.add(time)
+        case .time(let time):
+            elections.add(time)
+            clients.follow(elections.time)
         case .event(let kind):
             if case .transferRequested = kind { elections.evidence.addRequest(at: now) }
             journal.add(kind, at: now)
@@ -129,6 +131,7 @@ package struct ClusterKnowledge: Sendable {
         let own = exchange(&elections, with: past.elections)
         elections.add(cluster, at: now)
         elections.addLogs(of: own)
+        clients.follow(elections.time)
     }
 
     /// Another cluster responds now, as after a restore. Its terms and revisions may be lower.
