@@ -6,7 +6,7 @@ extension Shop {
         await retrying("reading the configuration") {
             while true {
                 _ = try await client.range(RangeQuery(.prefix(Key("/shop/config/prod/catalog/"))))
-                try await Task.sleep(for: .seconds(1))
+                try await clock.sleep(for: .seconds(1))
             }
         }
     }

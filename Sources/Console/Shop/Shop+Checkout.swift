@@ -54,21 +54,22 @@ private final class Checkout: Sendable {
     /// The orders of five seconds share a lease that is never renewed, so etcd deletes them after half a minute.
     func writeOrders() async throws {
         var lease = LeaseID.none
-        var leaseUsableUntil = ContinuousClock.now
-        var tick = ContinuousClock.now
+        let clock: ClientClock = shop.clock
+        var leaseUsableUntil: Duration = clock.uptime
+        var tick: Duration = clock.uptime
         var ordersDue = 0.0
         while true {
             // Missed ticks are dropped, so that no burst follows an outage.
-            tick = max(tick + .milliseconds(100), .now)
-            try await Task.sleep(until: tick)
+            tick = max(tick + .milliseconds(100), clock.uptime)
+            try await clock.sleep(for: tick - clock.uptime)
             ordersDue += rate.withLock { $0 } / 10
             let count = Int(ordersDue)
             guard count > 0 else { continue }
             ordersDue -= Double(count)
-            if leaseUsableUntil <= .now {
+            if leaseUsableUntil <= clock.uptime {
                 lease = try await shop.client.grantLease(ttlSeconds: 30).id
                 leases.withLock { $0 = $0.suffix(Self.rememberedLeases - 1) + [lease] }
-                leaseUsableUntil = .now + .seconds(5)
+                leaseUsableUntil = clock.uptime + .seconds(5)
             }
             // Concurrent writes share a sync of the log, so a slow disk can keep the rate.
             try await withThrowingDiscardingTaskGroup { group in

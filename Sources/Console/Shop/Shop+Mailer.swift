@@ -20,7 +20,7 @@ extension Shop {
 
     private func renewUntilExpired(_ lease: LeaseID) async throws {
         while true {
-            try await Task.sleep(for: .seconds(1))
+            try await clock.sleep(for: .seconds(1))
             do {
                 _ = try await client.keepLeaseAliveOnce(lease, options: CallOptions(timeout: .seconds(1)))
             } catch EtcdError.leaseExpired {

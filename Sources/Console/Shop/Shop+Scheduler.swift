@@ -13,7 +13,7 @@ extension Shop {
         for _ in 0..<50 where name == Service.secondScheduler.rawValue {
             let candidates = try? await client.range(RangeQuery(.prefix(Key(election)), countOnly: true)).count
             guard candidates ?? 0 == 0 else { break }
-            try? await Task.sleep(for: .milliseconds(200))
+            try? await clock.sleep(for: .milliseconds(200))
         }
         await retrying("scheduling") {
             try await client.withLeadership(of: election, as: name, ttlSeconds: 5) { leader in
@@ -29,7 +29,7 @@ extension Shop {
         while true {
             try await writeReport(as: name, leader)
             compacted = try await compact(after: compacted)
-            try await Task.sleep(for: .seconds(2))
+            try await clock.sleep(for: .seconds(2))
         }
     }
 

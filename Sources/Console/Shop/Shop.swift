@@ -19,6 +19,9 @@ package struct Shop: Sendable {
     let runID: String
     let log: @Sendable (String) -> Void
 
+    /// It follows the playground's slow motion, and so do the client's time limits and leases.
+    var clock: ClientClock { client.configuration.clock }
+
     package init(client: EtcdClient, runID: String, log: @escaping @Sendable (String) -> Void) {
         self.client = client
         self.runID = runID
@@ -50,15 +53,16 @@ package struct Shop: Sendable {
 
     /// Repeats `work` after errors, such as those of a cluster without a quorum. Returns when the task is cancelled.
     func retrying(_ job: String, _ work: () async throws -> Void) async {
-        var lastFailure: (text: String, at: ContinuousClock.Instant)?
+        var lastFailure: (text: String, at: Duration)?
         while !Task.isCancelled {
             do { return try await work() } catch {
                 if Task.isCancelled { return }
                 // An error that lasts is logged once, and retried less often.
-                let isLasting = lastFailure.map { $0.text == "\(error)" && .now - $0.at < .seconds(10) } ?? false
+                let now: Duration = clock.uptime
+                let isLasting = lastFailure.map { $0.text == "\(error)" && now - $0.at < .seconds(10) } ?? false
                 if !isLasting { log("\(job) failed, and will be retried: \(error)") }
-                lastFailure = ("\(error)", .now)
-                try? await Task.sleep(for: .milliseconds(isLasting ? 1_000 : 100))
+                lastFailure = ("\(error)", now)
+                try? await clock.sleep(for: .milliseconds(isLasting ? 1_000 : 100))
             }
         }
     }

@@ -295,16 +295,55 @@ extension Integration.ShopTests {
         try console.expectEnd(status: 143)
     }
 
-    /// The kill follows the key for slow motion at once, and must not overtake it while the shop stops.
-    @Test func theShopRestsDuringSlowMotionAndEndsForTheCourse() async throws {
+    @Test func theShopLivesThroughASlowElection() async throws {
+        let console: PlaygroundConsole = try PlaygroundConsole(nodes: 3, isBare: true)
+        let terminal: PseudoTerminal = console.terminal
+        let client: EtcdClient = try EtcdClient(
+            configuration: ClientConfiguration(console.endpoints.joined(separator: ",")))
+        // A linearizable read would wait for the slow nodes.
+        func keys(_ prefix: String) async throws -> [KeyValue] {
+            try await client.range(RangeQuery(.prefix(Key(prefix)), isSerializable: true)).kvs
+        }
+        func awaitOrders(_ count: Int) async throws {
+            let known: Set<String> = Set(try await keys("/shop/orders/").map(\.keyText))
+            try await eventually("\(count) more orders", seconds: 180, every: .milliseconds(100)) {
+                // The console must not block on its output.
+                terminal.waitForSilence(milliseconds: 0)
+                return try await keys("/shop/orders/").count { !known.contains($0.keyText) } >= count
+            }
+        }
+        /// The entries of the services, and the key of the leading scheduler.
+        func claims() async throws -> [KeyValue] {
+            let leader: KeyValue? = try await keys("/shop/election/").min { $0.createRevision < $1.createRevision }
+            return try await keys("/shop/services/") + [leader].compactMap(\.self)
+        }
+        try terminal.wait(for: "the sample shop runs", seconds: 60)
+        try await eventually("five entries and a leader") { try await claims().count == services.count + 1 }
+        try await awaitOrders(6)
+        let before: [KeyValue] = try await claims()
+        terminal.send("S")
+        try terminal.wait(for: "SLOW", seconds: 60)
+        try await awaitOrders(2)
+        terminal.send("K")
+        try terminal.wait(for: "1 fault", seconds: 60)
+        // These take longer than a lease of 5 s in real time.
+        try await awaitOrders(4)
+        terminal.send("H")
+        try terminal.wait("normal speed", seconds: 60) { !$0.text.contains("SLOW") }
+        try await awaitOrders(12)
+        #expect(try await claims() == before)
+        terminal.send("#")
+        try terminal.wait(for: "5 programs make", seconds: 60)
+        #expect(!terminal.screen.text.contains("silent") && !terminal.screen.text.contains("its lease"))
+        await client.close()
+        terminal.signal(SIGTERM)
+        try console.expectEnd(status: 143)
+    }
+
+    @Test func theShopEndsForTheCourse() async throws {
         let console = try PlaygroundConsole(nodes: 3, isBare: true)
         let terminal = console.terminal
         try terminal.wait(for: "the sample shop runs", seconds: 60)
-        terminal.send("SK")
-        try terminal.wait(for: "runs out first", seconds: 60)
-        #expect(terminal.screen.text.contains("the sample shop rests"))
-        terminal.send("H")
-        try terminal.wait("the programs again", seconds: 60) { $0.text.contains("★") }
         terminal.send("\u{e}y")
         // The page chooses its view before it offers the next one.
         try terminal.wait("the first lesson", seconds: 60) {

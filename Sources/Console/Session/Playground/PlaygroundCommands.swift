@@ -1,3 +1,4 @@
+import Client
 import QuarterdeckModel
 import QuarterdeckPlayground
 
@@ -10,8 +11,6 @@ struct PlaygroundCommands: SessionPart {
     private let board: FaultBoard?
     /// nil: only the nodes start.
     private let services: (start: PlaygroundStart, shop: SampleShop)?
-    /// The commands that wait for the shop to stop.
-    private let postponed = PostponedWork(isHeld: false)
 
     init(
         _ context: SessionContext, host: (any NodeHost)?, board: FaultBoard?, start: PlaygroundStart?,
@@ -68,25 +67,16 @@ struct PlaygroundCommands: SessionPart {
         }
     }
 
-    /// Slow motion begins when the shop has stopped, which takes a moment at normal speed. Later changes wait for
-    /// that, so that a kill does not overtake it.
-    /// - Returns: false if `begin` is left to the caller.
-    func postpone(_ command: ClusterCommand, _ begin: @escaping @Sendable () -> Void) -> Bool {
-        if postponed.postpone(begin) { return true }
-        guard case .time(_, let change) = command, [.slow, .hold, .step].contains(change),
-            let host, host.time != nil, let shop = services?.shop, shop.setSlowed(true)
-        else { return false }
-        postponed.hold(begin)
-        tasks.add {
-            await shop.followSpeed(host.access, client)
-            if !Task.isCancelled { postponed.release() }
-        }
-        return true
-    }
-
-    func speedChanged(isSlowed: Bool) {
-        guard let host, let shop = services?.shop, shop.setSlowed(isSlowed) else { return }
-        tasks.add { await shop.followSpeed(host.access, client) }
+    /// Gives the shop the speed of the nodes' clocks.
+    func follow(_ time: ClusterTime) {
+        guard let host else { return }
+        let slowdown: Int64 =
+            switch time.mode {
+            case .normal, .stepping: 1
+            case .slow: ClusterTime.slowdown
+            case .held: 0
+            }
+        services?.shop.follow(ClientClock.Pace(lag: host.timeLag, slowdown: slowdown))
     }
 
     func runScenario(_ id: RequestID, _ name: String, in session: ClusterSession) {

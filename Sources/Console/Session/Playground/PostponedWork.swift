@@ -1,14 +1,9 @@
 import Synchronization
 
-/// Keeps commands in their order while something else must happen first.
+/// Keeps commands in their order until `release`.
 final class PostponedWork: Sendable {
     /// nil: work is not held back.
-    private let queue: Mutex<[@Sendable () -> Void]?>
-
-    init(isHeld: Bool) { queue = Mutex(isHeld ? [] : nil) }
-
-    /// Holds back `work`, and all later work, until `release`.
-    func hold(_ work: @escaping @Sendable () -> Void) { queue.withLock { $0 = ($0 ?? []) + [work] } }
+    private let queue: Mutex<[@Sendable () -> Void]?> = Mutex([])
 
     /// - Returns: false if work is not held back, and `work` is left to the caller.
     func postpone(_ work: @escaping @Sendable () -> Void) -> Bool { queue.withLock { $0?.append(work) != nil } }

@@ -11,7 +11,7 @@ import Synchronization
 /// Starts and stops the sample shop beside a playground. Each service is a process (`ShopProcess`), because the ledger
 /// and the faults know a program by its process.
 ///
-/// The services keep their own clocks, so in slow motion all their calls would time out. They rest during it.
+/// The services follow slow motion: each gets the pace of the nodes' clocks on its standard input.
 package final class SampleShop: PlaygroundCompanion {
     /// Writes the shop's configuration, and starts no service.
     package struct Configuration: PlaygroundCompanion {
@@ -31,9 +31,10 @@ package final class SampleShop: PlaygroundCompanion {
         var isSwitching = false
         /// The user's last request, which may wait for an earlier one.
         var request = true
-        /// The shop is on, also while it rests.
+        /// The shop is on, also while it restarts.
         var isWanted = false
-        var isSlowed = false
+        /// The last one that the services got.
+        var pace: ClientClock.Pace = ClientClock.Pace()
         /// The services are expected to run, so the end of one is reported.
         var isOpen = false
     }
@@ -81,32 +82,24 @@ package final class SampleShop: PlaygroundCompanion {
         mailbox.publish(.event(.note(isOpen ? "the sample shop runs" : "the sample shop has stopped", isBad: false)))
     }
 
-    /// Records the speed of the nodes.
-    /// - Returns: true if the caller must now call `followSpeed`.
-    func setSlowed(_ isSlowed: Bool) -> Bool {
-        state.withLock { exchange(&$0.isSlowed, with: isSlowed) != isSlowed && ($0.isWanted || $0.isSwitching) }
-    }
-
-    /// Stops the services for slow motion, or starts them after it.
-    func followSpeed(_ access: PlaygroundAccess, _ client: EtcdClient) async {
-        guard (try? await awaitSwitch()) != nil else { return }
-        defer { state.withLock { $0.isSwitching = false } }
-        let wasOpen = state.withLock(\.isOpen)
-        do { try await adjust(access, client) } catch { if !Task.isCancelled { giveUp(after: error) } }
-        guard state.withLock({ $0.isWanted && $0.isOpen != wasOpen }) else { return }
-        let text = wasOpen ? "the sample shop rests during slow motion" : "the sample shop runs again"
-        mailbox.publish(.event(.note(text, isBad: false)))
+    /// Passes the pace of the nodes' clocks on, if it has changed.
+    func follow(_ pace: ClientClock.Pace) {
+        state.withLock { state in
+            guard !pace.continues(state.pace) else { return }
+            state.pace = pace
+            // `send` only queues the line. The lock keeps the lines in order.
+            for process in state.processes { process.send(Array(pace.line.utf8)) }
+        }
     }
 
     /// Call it with the switch.
     private func adjust(_ access: PlaygroundAccess, _ client: EtcdClient) async throws {
-        let shouldRun = state.withLock { $0.isWanted && !$0.isSlowed }
+        let shouldRun = state.withLock(\.isWanted)
         guard shouldRun != state.withLock(\.isOpen) else { return }
         if shouldRun { try await open(access, client) } else { await close() }
     }
 
     /// - Returns: the text of its event.
-    @discardableResult
     private func giveUp(after error: any Error) -> String {
         let text = "the sample shop has not started again: \(error)"
         state.withLock { $0.isWanted = false }
@@ -171,7 +164,7 @@ package final class SampleShop: PlaygroundCompanion {
     /// - Returns: opens when the service has registered or ended.
     private func start(_ service: ShopProcess) async throws -> Latch {
         let (name, isReady) = (service.service.rawValue, Latch())
-        let process = try await ChildProcess.start(service.command, environment: service.environment, takesInput: false)
+        let process = try await ChildProcess.start(service.command, environment: service.environment, takesInput: true)
         { [funnel] text in
             if text == Shop.readyLine { isReady.open() }
             funnel.add(LogLine(at: Clock.now(), node: 0, level: .info, part: "shop", text: text, source: name))
@@ -181,7 +174,10 @@ package final class SampleShop: PlaygroundCompanion {
             let text = "the shop's \(name) has ended (\(end.text)): stop and start the shop to get it back"
             mailbox.publish(.event(.note(text, isBad: true)))
         }
-        state.withLock { $0.processes.append(process) }
+        state.withLock { state in
+            state.processes.append(process)
+            process.send(Array(state.pace.line.utf8))
+        }
         return isReady
     }
 

@@ -51,12 +51,18 @@ package struct ShopProcess: Sendable {
         return ShopProcess(service: service, runID: line[3], connection: connection)
     }
 
-    /// Runs until the task is cancelled.
+    /// Runs until the task is cancelled. Each line of the standard input is a `ClientClock.Pace` of the nodes.
     package func run() async throws {
         var configuration = try connection.configuration()
         // Spread the services over the nodes, so that a fault of one node affects some of them.
         let first = (Shop.Service.allCases.firstIndex(of: service) ?? 0) % max(1, configuration.endpoints.count)
         configuration.endpoints = Array(configuration.endpoints[first...] + configuration.endpoints[..<first])
+        configuration.clock = .adjustable()
+        startThread(name: "pace") { [clock = configuration.clock] in
+            while let line = readLine() {
+                if let pace = ClientClock.Pace(line: line) { clock.follow(pace) }
+            }
+        }
         let client = try EtcdClient(configuration: configuration)
         try await Shop(client: client, runID: runID) { StandardStream.output.say($0) }.run(service)
     }

@@ -5,7 +5,7 @@ import Server
 /// Makes clients, faults and the console's own changes wait for the companions before it. The nodes' ports open before
 /// the playground has copied its data for `reset data`, and an early write would become a part of that copy.
 package final class StartGate: PlaygroundCompanion {
-    private let postponed = PostponedWork(isHeld: true)
+    private let postponed = PostponedWork()
     let opened = Latch()
 
     package init() {}

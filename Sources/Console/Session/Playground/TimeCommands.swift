@@ -4,7 +4,6 @@ import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
 import QuarterdeckSystem
-import Synchronization
 
 /// Slow motion, and the single write with which a person tries it out.
 struct TimeCommands: SessionPart {
@@ -18,14 +17,11 @@ struct TimeCommands: SessionPart {
 
     /// Passes each report on, and lets the parts that go by the real clock rest.
     func start(resting canary: Canary, _ playground: PlaygroundCommands) {
-        let wasSlowed = Atomic(false)
         host?.observeTime { [mailbox, monitor] time in
             let isSlowed = time.mode != .normal
             canary.setResting(isSlowed)
             monitor.setSlowed(isSlowed)
-            if wasSlowed.exchange(isSlowed, ordering: .relaxed) != isSlowed {
-                playground.speedChanged(isSlowed: isSlowed)
-            }
+            playground.follow(time)
             mailbox.post(.time(time))
         }
     }

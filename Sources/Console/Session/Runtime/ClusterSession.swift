@@ -183,12 +183,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
     }
 
     package func perform(_ command: ClusterCommand) {
-        if command.change != nil, playground.gate?.postpone({ [weak self] in self?.admit(command) }) == true { return }
-        admit(command)
-    }
-
-    private func admit(_ command: ClusterCommand) {
-        if command.change != nil, playground.postpone(command, { [weak self] in self?.begin(command) }) { return }
+        if command.change != nil, playground.gate?.postpone({ [weak self] in self?.begin(command) }) == true { return }
         begin(command)
     }
 
