@@ -458,7 +458,7 @@ let suites = [
         [
             "Base", "Client", "Connections", "Frames", "Incidents", "MemberLogs", "Model", "Monitoring", "Playground", "Raft",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestLedger", "TestServers", "TestSession",
-            "KeyScreens", "TestTime", "Transfer", "UI", "Widgets", "Wire",
+            "KeyScreens", "Ledger", "TestTime", "Transfer", "UI", "Widgets", "Wire",
         ]),
     tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),

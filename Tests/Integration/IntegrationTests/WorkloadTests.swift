@@ -92,12 +92,6 @@ extension Posted where Element == DataEvent {
         for case .canaryCheck(let check) in all { last = check }
         return last
     }
-
-    var canarySwitches: [Bool] {
-        var switches: [Bool] = []
-        for case .isCanaryOn(let isOn) in all { switches.append(isOn) }
-        return switches
-    }
 }
 
 private func start(_ nodes: Nodes, _ settings: WorkloadSettings, _ samples: Posted<WorkloadSample>) throws -> (workload: Workload, task: Task<Void, Never>) {
@@ -204,24 +198,6 @@ extension Integration.WorkloadTests {
         #expect(all.allSatisfy { ($0.outcome == .failed) == ($0.revision == 0) })
         #expect(last.lost == 0 && last.confirmed == last.acknowledged && last.acknowledged >= 100, "\(last)")
         #expect(try await nodes.client.range(RangeQuery(.prefix(Key(Canary.prefix)), countOnly: true)).count == 0)
-        await nodes.end()
-    }
-
-    @Test func theCanaryRunsByItselfWhileThereIsTrouble() async throws {
-        let nodes = try await Nodes()
-        let posted = Posted<DataEvent>()
-        let canary = Canary(configuration: nodes.configuration, in: .started(), quiet: .seconds(3)) { posted.add($0) }
-        #expect(!canary.isRunning)
-        canary.arm()
-        #expect(canary.isRunning)
-        // No quorum for longer than the quiet time: it goes on until that is over.
-        let killed = nodes.host.nodes.suffix(2).map(\.id)
-        for id in killed { try await nodes.host.kill(id) }
-        try await eventually("70 failed writes") { posted.canaryWrites.count { $0.outcome == .failed } >= 70 }
-        #expect(canary.isRunning)
-        for id in killed { try await nodes.host.restart(id) }
-        try await eventually("the end by itself", seconds: 60) { !canary.isRunning }
-        #expect(posted.canarySwitches == [true, false])
         await nodes.end()
     }
 

@@ -91,7 +91,7 @@ import Testing
             try await session.perform { .setCanary($0, isOn: true) }
             try await client.put("other", String(repeating: "x", count: 1_520_000))
             try await session.wait("the canary's end") {
-                session.notices.contains { $0.hasPrefix("canary stopped: n1 would pass") }
+                session.notices.contains { $0.hasPrefix("test writes stopped: n1 would pass") }
             }
             let starts: [(RequestID) -> ClusterCommand] = [
                 { .setCanary($0, isOn: true) }, { .setWorkload($0, settings: WorkloadSettings()) },

@@ -8,6 +8,7 @@ import Synchronization
 final class TrafficCommands: SessionPart {
     let context: SessionContext
     let canary: Canary
+    let canaryPolicy: CanaryPolicy
     let space = SpaceGuard()
     private let outages: OutageMeter
     private let workload = Mutex<Workload?>(nil)
@@ -20,7 +21,9 @@ final class TrafficCommands: SessionPart {
         outages = OutageMeter { mailbox.publish(.outage($0)) }
         canary = Canary(
             configuration: configuration, in: context.tasks, outages: outages, space: space,
-            onFull: { Self.report("canary stopped: \($0)", to: mailbox) }, post: { mailbox.post($0) })
+            onFull: { Self.report("test writes stopped: \($0)", to: mailbox) }, post: { mailbox.post($0) })
+        canaryPolicy = CanaryPolicy(canary)
+        mailbox.tap("canary") { [canaryPolicy] in canaryPolicy.receive($0) }
         mailbox.tap("space") { [space] event in
             if case .cluster(let cluster) = event { space.observe(cluster.members) }
         }

@@ -45,15 +45,6 @@ struct PlaygroundCommands: SessionPart {
 
     func abandon() { services?.start.abandon() }
 
-    /// A user's program shows the effect of a fault itself, and the canary would run its revisions up. Scenarios
-    /// quote the canary's measurements. A guided experiment needs logs that have only the user's writes, and a lesson
-    /// names revisions and log entries in its texts.
-    func needsCanary(for command: ClusterCommand, isGuided: Bool) -> Bool {
-        guard let host, command.change?.disturbsNodes == true, scenarios?.isTeaching != true else { return false }
-        if case .runScenario = command { return true }
-        return !isGuided && host.clients?.hasCaller != true || scenarios?.isRunning == true
-    }
-
     func setShop(_ id: RequestID, isOpen: Bool) {
         services?.shop.request(isOpen: isOpen)
         commands.run(id) {

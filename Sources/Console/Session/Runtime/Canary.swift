@@ -9,23 +9,26 @@ import Synchronization
 /// Makes a small put fifty times a second to measure the latency and outages that clients experience. Each put has a
 /// short time limit and the client library's failover. A watch of the key has to receive each acknowledged put.
 ///
-/// Runs at the request of a person. It also runs by itself, from just before an action on a playground's nodes until
-/// ten seconds after the last sign of trouble in its own writes. It has no connection and no task while it does not
-/// run.
+/// Users know it as "test writes". It runs at the request of a person, and during a scenario. It also runs from just
+/// before an action on a playground's nodes until ten seconds after the last one, if `CanaryPolicy` allows that. It has
+/// no connection while it does not run.
 final class Canary: Sendable {
     static let prefix = Key.canaryPrefix
     static let periodNanoseconds: Int64 = 20_000_000
     /// The longest value: "canary" and a number.
     static let valueBytes = 16
     private static let timeoutNanoseconds: Int64 = 1_000_000_000
-    /// Slower writes are a sign of trouble.
-    private static let troubleMicroseconds = 100_000
+    /// A cluster with a leader may still refuse a deletion, for example after its users have changed.
+    private static let lateDeletionAttempts: Int = 3
     private static let batchNanoseconds: Int64 = 100_000_000
 
     private struct State {
         var isWished = false
         /// Runs by itself until this time, in nanoseconds.
         var armedUntil: Int64 = 0
+        /// The same for a scenario, which needs the measurements also beside a program.
+        var scenarioUntil: Int64 = 0
+        var hasLeader: Bool = true
         var isRunning = false
         /// It makes no writes during slow motion: they would fill the logs, and all miss their time limit.
         var isResting = false
@@ -39,6 +42,8 @@ final class Canary: Sendable {
         var firstWrite = 0
         var ledger = CanaryLedger()
         var toldCheck = CanaryCheck()
+
+        var isWanted: Bool { isWished || max(armedUntil, scenarioUntil) > Clock.monotonicNanoseconds() }
     }
 
     private let quietNanoseconds: Int64
@@ -49,8 +54,7 @@ final class Canary: Sendable {
     private let post: @Sendable (DataEvent) -> Void
     private let state: Mutex<State>
 
-    /// - Parameter quiet: the time without trouble after which it stops by itself. It must exceed the time limit of a
-    ///   write, so that a stall is noticed.
+    /// - Parameter quiet: the time from the last `arm` until it stops by itself.
     /// - Parameter onFull: called when a run ends because `space` has refused a put.
     init(
         configuration: ClientConfiguration, in tasks: TaskTree, quiet: TimeSpan = .seconds(10),
@@ -73,20 +77,32 @@ final class Canary: Sendable {
         state.withLock { state in
             state.isWished = isOn
             // A person's request to stop takes precedence.
-            if !isOn { state.armedUntil = 0 }
+            if !isOn { (state.armedUntil, state.scenarioUntil) = (0, 0) }
         }
         if isOn { start() }
     }
 
     /// Call this before an action on the nodes. Without room for its puts, the canary stays off.
-    func arm() {
+    func arm() { arm(\.armedUntil) }
+
+    func armForScenario() { arm(\.scenarioUntil) }
+
+    private func arm(_ deadline: WritableKeyPath<State, Int64>) {
         guard !isResting, space.obstacle(valueBytes: Canary.valueBytes) == nil else { return }
-        state.withLock { $0.armedUntil = max($0.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds) }
+        state.withLock { $0[keyPath: deadline] = Clock.monotonicNanoseconds() + quietNanoseconds }
         start()
     }
 
     /// Stops a run that no person has asked for.
-    func disarm() { state.withLock { $0.armedUntil = 0 } }
+    func disarm() { state.withLock { ($0.armedUntil, $0.scenarioUntil) = (0, 0) } }
+
+    /// Stops a run that neither a person nor a scenario has asked for.
+    func yieldToProgram() { state.withLock { $0.armedUntil = 0 } }
+
+    func setHasLeader(_ hasLeader: Bool) { state.withLock { $0.hasLeader = hasLeader } }
+
+    /// A write would succeed now, and would not disturb slow motion.
+    private var mayDelete: Bool { state.withLock { $0.hasLeader && !$0.isResting } }
 
     func setResting(_ isResting: Bool) { state.withLock { $0.isResting = isResting } }
 
@@ -118,9 +134,7 @@ final class Canary: Sendable {
         if hasStarted { post(.isCanaryOn(true)) }
     }
 
-    var isWanted: Bool {
-        state.withLock { $0.isWished || $0.armedUntil > Clock.monotonicNanoseconds() } && !Task.isCancelled
-    }
+    var isWanted: Bool { state.withLock(\.isWanted) && !Task.isCancelled }
 
     // MARK: A run
 
@@ -183,23 +197,43 @@ final class Canary: Sendable {
                 try? await Clock.sleep(for: .milliseconds(20))
             }
             tell()
-            _ = try? await client.delete(DeleteCommand(.single(Key(key))), options: CallOptions(timeout: .seconds(5)))
+            if mayDelete, await delete(key, client) { return }
+            tasks.add { await self.deleteLater(key) }
         }
     }
 
-    /// Returns when the rest is over. The writes that still wait are not counted.
+    private func delete(_ key: String, _ client: EtcdClient) async -> Bool {
+        let options: CallOptions = CallOptions(timeout: .seconds(5))
+        return (try? await client.delete(DeleteCommand(.single(Key(key))), options: options)) != nil
+    }
+
+    /// Deletes the key of a run that has ended during an outage or in slow motion.
+    private func deleteLater(_ key: String) async {
+        var attempts: Int = 0
+        while attempts < Canary.lateDeletionAttempts, (try? await Clock.sleep(for: .milliseconds(500))) != nil {
+            guard mayDelete, let client = try? EtcdClient(configuration: state.withLock(\.configuration)) else {
+                continue
+            }
+            let isDeleted: Bool = await delete(key, client)
+            await client.close()
+            if isDeleted { return }
+            attempts += 1
+        }
+    }
+
+    /// Returns when the rest or the run is over. The writes that still wait are not counted.
     private func rest() async {
         tell()
         state.withLock { $0.firstWrite += exchange(&$0.writes, with: []).count }
         outages.leave()
-        while isResting, !Task.isCancelled { try? await Clock.sleep(for: .milliseconds(100)) }
+        while isResting, isWanted { try? await Clock.sleep(for: .milliseconds(100)) }
         outages.join()
     }
 
     private func ended() {
         let mustRunAgain = state.withLock { state in
             (state.isRunning, state.client, state.key) = (false, nil, nil)
-            return (state.isWished || state.armedUntil > Clock.monotonicNanoseconds()) && !Task.isCancelled
+            return state.isWanted && !Task.isCancelled
         }
         post(.isCanaryOn(false))
         // It was started again while it ended.
@@ -224,9 +258,6 @@ final class Canary: Sendable {
         state.withLock { state in
             if number >= state.firstWrite { state.writes[number - state.firstWrite] = write }
             if let answer { state.ledger.acknowledge(answer.header.revision) }
-            if answer == nil || took > Canary.troubleMicroseconds, state.armedUntil > 0 {
-                state.armedUntil = max(state.armedUntil, Clock.monotonicNanoseconds() + quietNanoseconds)
-            }
         }
         if answer != nil { firstAnswer.open() }
     }

@@ -194,8 +194,9 @@ package final class ClusterSession: CommandRunner, SessionPart {
                 return commands.runNow(request) { .failed("nothing was changed: \(mismatch)") }
             }
             // Start the canary before the change, to show its effect on clients.
-            if playground.needsCanary(for: command, isGuided: traffic.isGuided), traffic.mayWrite {
-                traffic.canary.arm()
+            if !traffic.isGuided, traffic.mayWrite {
+                traffic.canaryPolicy.prepare(
+                    for: command, scenarios: playground.scenarios, hasCaller: host?.clients?.hasCaller == true)
             }
             journal.began(command)
             route(command)

@@ -34,7 +34,6 @@ package final class ScenarioController: Sendable {
     }
 
     var isRunning: Bool { state.withLock { $0.run != nil } }
-    var isTeaching: Bool { state.withLock { $0.run?.isLesson == true } }
 
     /// Called when the nodes run.
     package func begin(in session: ClusterSession) {

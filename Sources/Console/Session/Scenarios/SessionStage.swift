@@ -71,7 +71,7 @@ package final class SessionStage: ScenarioStage {
             var count = 0
             while !Task.isCancelled {
                 let leader = self.views().agreedLeader
-                // The canary stops by itself after some time without trouble.
+                // The canary stops by itself ten seconds after the last call.
                 if count % 50 == 0, leader != nil || count > 0 { self.armCanary() }
                 count += leader != nil || count > 0 ? 1 : 0
                 try? await Clock.sleep(for: pause)
@@ -85,7 +85,7 @@ package final class SessionStage: ScenarioStage {
 
     // MARK: Actions
 
-    private func armCanary() { if !isLesson { session.traffic.canary.arm() } }
+    private func armCanary() { if !isLesson { session.traffic.canary.armForScenario() } }
 
     package func add(_ fault: Fault, milliseconds: Int64?) async throws -> String {
         armCanary()
