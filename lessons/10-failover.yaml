@@ -116,9 +116,3 @@ steps:
       fixes for the others. Add `--screen` to watch the test in this console.
     view: clients
     shows: PROGRAM
-
-  - say: >
-      That is the end of the course. `^n` closes this text, and leaves the cluster to you as a playground.
-      `quarterdeck learn 3` repeats a lesson, and `quarterdeck attach` shows the same views for your own cluster.
-    view: overview
-    shows: Cluster

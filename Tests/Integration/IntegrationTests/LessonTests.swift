@@ -35,7 +35,7 @@ extension Integration.LessonTests {
         #expect(try terminal.waitForExit() == 0)
     }
 
-    @Test(arguments: Cases.all(1...10, inCI: 1...2))
+    @Test(arguments: Cases.all(1...11, inCI: 1...2))
     func eachLessonPlaysFromStartToEnd(_ number: Int) async throws {
         let (status, text) = try await run(["learn", "\(number)", "--check", "--base-port", "\(TestPorts.base(5))"], in: Scratch())
         #expect(status == 0 && text.contains("\npassed: ") && !text.contains("{{"), "\(text)")

@@ -18,8 +18,11 @@ private func words(_ fault: Fault) -> String {
 
 /// Five nodes that do as told: node 1 leads until it dies, then the first that lives.
 final class FakeStage: ScenarioStage {
-    var timeMode: ClusterTime.Mode? { nil }
-    func changeTime(_ command: TimeCommand) async throws {}
+    var timeMode: ClusterTime.Mode? { state.withLock { $0.timeMode } }
+
+    func changeTime(_ command: TimeCommand) async throws {
+        change { $0.timeMode = command == .hold ? .held : command == .slow ? .slow : .normal }
+    }
 
     struct State {
         var down: Set<MemberID> = []
@@ -32,6 +35,7 @@ final class FakeStage: ScenarioStage {
         var refusesWrites = false
         var hashes: [MemberID: UInt32] = [1: 7, 2: 7, 3: 7, 4: 7, 5: 7]
         var failsToBegin: String?
+        var timeMode: ClusterTime.Mode = .normal
     }
     let nodes = (1...5).map {
         HostedNode(id: MemberID(UInt64($0)), name: "n\($0)", clientEndpoint: "127.0.0.1:1", peerEndpoint: "127.0.0.1:2")

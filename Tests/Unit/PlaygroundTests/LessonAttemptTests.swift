@@ -132,6 +132,37 @@ import Testing
         #expect(lesson.stage.done == ["add kill n1", "end"])
     }
 
+    private static let holding: String = """
+          - {say: one, time: hold}
+          - {say: two, task: t, until: n2 down, solution: [{fault: kill n2}]}
+        """
+
+    @Test func theNextPageHoldsTheTimeAgain() async throws {
+        let lesson: Lesson = try await Lesson(Self.holding)
+        try await lesson.stage.changeTime(.slow)
+        lesson.reader.press(.next)
+        try await eventually("the task") { lesson.reader.page.status == .task }
+        #expect(lesson.stage.timeMode == .held)
+        lesson.run.cancel()
+    }
+
+    @Test(arguments: [Act.killLast, .moveLeader]) func aChangeDuringAHoldNeedsANewCluster(act: Act) async throws {
+        let starts: Mutex<[LessonStart]> = Mutex([])
+        let lesson: Lesson = try await Lesson(Self.holding) { start in starts.withLock { $0.append(start) } }
+        try await act.perform(on: lesson.stage)
+        lesson.reader.press(.next)
+        try await eventually("the request for a new cluster") { starts.withLock { !$0.isEmpty } }
+        #expect(starts.withLock { $0 } == [LessonStart(page: 1, recovery: .page)])
+        lesson.run.cancel()
+    }
+
+    @Test func aWaitEndsWhileAStepHoldsTheTime() async throws {
+        let text: String = "title: t\nsteps:\n  - time: hold\n  - wait: {for: n2 refused, within: 50ms}"
+        let scenario: Scenario = try ScenarioParser.parse(text, file: "t.yaml")
+        let report: ScenarioReport = await ScenarioRunner(scenario, on: FakeStage(), engine: "fake") { _ in }.run()
+        #expect(report.failure?.contains("in vain until a vote for n2 is refused") == true, "\(report)")
+    }
+
     @Test func aFailureIsShownOnlyOnANewCluster() async throws {
         let steps = "  - {say: one, task: t, until: n2 down, solution: [{fault: kill n2}]}\n  - expect: {leader: n5}"
         let starts = Mutex<[LessonStart]>([])

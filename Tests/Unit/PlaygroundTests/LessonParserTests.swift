@@ -21,6 +21,8 @@ import Testing
         (task + "  - task: u\n    until: no leader\n    solution: [{fault: kill all}]\n", "t.yaml:7: a page has one task or question"),
         ("  - put: /a b\n" + task, "t.yaml:3: a lesson begins with a say"),
         (task + "  - view: key\n", "t.yaml:7: step 2: view: unknown view \"key\""),
+        (task + "  - time: stop\n", "t.yaml:7: step 2: time: stop is not slow, hold or normal"),
+        (task + "  - fire: nobody\n", "t.yaml:7: step 2: fire: "),
         (task + "  - end: alice\n", "t.yaml:7: step 2: end: no command runs as \"alice\""),
         (task + "  - ctl: get /a\n    on: spare\n", "t.yaml:8: step 2: ctl: no spare node runs"),
         (task + "  - put: /a b\n    fails: true\n", "t.yaml:8: step 2: \"fails\" only goes with ctl"),
@@ -50,9 +52,9 @@ import Testing
         #expect(!scenario.isLesson && scenario.steps[0].say == "The value is {{x}}")
     }
 
-    @Test func theCourseHasTenLessonsThatAskAndLetTheLearnerAct() throws {
+    @Test func theCourseHasElevenLessonsThatAskAndLetTheLearnerAct() throws {
         let library = ScenarioLibrary(of: "lesson", executable: "/nowhere/quarterdeck")
-        #expect(library.names().count == 10)
+        #expect(library.names().count == 11)
         for name in library.names() {
             let lesson = try library.scenario(name), kinds = lesson.steps.map { ScenarioText.name($0.action) }
             #expect(kinds.contains("task") && kinds.contains("ask") && (8...16).contains(lesson.pages.count), "\(name)")
@@ -63,7 +65,7 @@ import Testing
         let library = ScenarioLibrary(of: "lesson", executable: "/nowhere/quarterdeck")
         for name in library.names() {
             let ends = try library.scenario(name).pages.map { $0[0].say?.contains("end of the course") == true }
-            #expect(ends.firstIndex(of: true) == (name.hasPrefix("10-") ? ends.count - 1 : nil), "\(name)")
+            #expect(ends.firstIndex(of: true) == (name.hasPrefix("11-") ? ends.count - 1 : nil), "\(name)")
         }
     }
 

@@ -17,7 +17,9 @@ extension ScenarioParser {
         var unknownPlaceholder: ScenarioFailure?
     }
 
-    static let lessonActions = ["task", "ask", "reveal", "note", "ctl", "run", "end", "spare", "simulate", "time"]
+    static let lessonActions = [
+        "task", "ask", "reveal", "note", "ctl", "run", "end", "spare", "simulate", "time", "fire",
+    ]
     /// Further entries of a step, each with the action that it belongs to.
     static let lessonDetails: KeyValuePairs = [
         "until": "task", "solution": "task", "choices": "ask", "on": "ctl", "input": "ctl", "prints": "ctl", "fails": "ctl", "background": "ctl",
@@ -61,8 +63,10 @@ extension ScenarioParser {
             switch try text(value, what) {
             case "slow": return .time(.slow)
             case "normal": return .time(.normal)
-            case let speed: throw failure(value, "\(what): \(speed) is neither slow nor normal")
+            case "hold": return .time(.hold)
+            case let speed: throw failure(value, "\(what): \(speed) is not slow, hold or normal")
             }
+        case "fire": return .fire(try selector(text(value, what), value, what))
         case "spare": return .spare(try spare(value, what))
         default: return .simulate(try wish(value, what))
         }

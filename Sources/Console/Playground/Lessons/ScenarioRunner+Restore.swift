@@ -11,6 +11,8 @@ extension ScenarioRunner {
         /// nil: there is no leader, or any node may lead.
         var leader: (id: MemberID, term: Term)?
         var isSlow: Bool
+        /// The highest term of any node.
+        var term: Term
     }
 
     /// The limit until restarted nodes are back. The lesson then tries to continue without them.
@@ -22,7 +24,8 @@ extension ScenarioRunner {
         // The fault of a node that is starting is still listed.
         let faults = await stage.faults().filter { $0.downNode.map(down.contains) ?? true }
         let isSlow = (stage.timeMode ?? .normal) != .normal
-        return Checkpoint(faults: faults, down: down, leader: views.agreedLeader, isSlow: isSlow)
+        let term: Term = views.map(\.term).max() ?? 0
+        return Checkpoint(faults: faults, down: down, leader: views.agreedLeader, isSlow: isSlow, term: term)
     }
 
     /// Ends other faults, adds missing ones, and returns the leadership. The page lists the changes.
@@ -31,6 +34,13 @@ extension ScenarioRunner {
         let views = stage.views().filter(\.isMember)
         let extra = active.filter { !wanted.faults.contains($0) }
         let missing = wanted.faults.filter { !active.contains($0) && isLasting($0) }
+        if state.withLock(\.isHolding) {
+            // A repair needs running nodes, and would end the moment that the lesson holds.
+            guard extra.isEmpty, missing.isEmpty, stage.views().agreedLeader?.term ?? 0 <= wanted.term else {
+                throw Failure("the cluster has changed while the lesson held its time")
+            }
+            return try await stage.changeTime(.hold)
+        }
         let unaffected = Set(views.map(\.id)).subtracting(wanted.down).subtracting(wanted.faults.flatMap(\.nodes))
         let needsLeader = wanted.leader != nil && unaffected.count > views.count / 2
         let leader = wanted.leader.flatMap { needsLeader && unaffected.contains($0.id) ? $0.id : nil }

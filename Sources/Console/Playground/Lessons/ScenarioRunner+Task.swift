@@ -54,7 +54,8 @@ extension ScenarioRunner {
             let kept = plan.result(of: active)
             guard Set(kept) != Set(active) else { return }
             let isSlow = (stage.timeMode ?? .normal) != .normal
-            return try await restore(Checkpoint(faults: kept, down: start.down, leader: nil, isSlow: isSlow))
+            return try await restore(
+                Checkpoint(faults: kept, down: start.down, leader: nil, isSlow: isSlow, term: start.term))
         }
         start.faults = plan.basis(of: active)
         try await restore(start)

@@ -45,8 +45,10 @@ package struct Scenario: Hashable, Sendable {
         case members(MemberOrder)
         case put(key: String, value: String, times: Int)
         case compact
-        /// Changes the speed of the nodes' time, if a person is watching and the nodes have slow motion.
+        /// Changes the speed of the nodes' time. Slow motion is left out if it would only be for show.
         case time(TimeCommand)
+        /// Lets the election timers of these nodes run out.
+        case fire(Selector)
         case wait(Condition, withinMilliseconds: Int64)
         /// Waits also without an audience, so that faults last for this long.
         case hold(milliseconds: Int64)
@@ -84,6 +86,10 @@ package struct Scenario: Hashable, Sendable {
         case down(Selector)
         case up(Selector)
         case caughtUp(Selector)
+        /// Each node has asked for pre-votes since the latest action on the nodes, or since the task began.
+        case campaigns(Selector)
+        /// Each node was refused a vote or a pre-vote in that time.
+        case refused(Selector)
         case writesSucceed
         case writesFail
         /// The number of writes that the load got acknowledged since the step began.

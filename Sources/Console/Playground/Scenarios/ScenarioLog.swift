@@ -16,6 +16,9 @@ package final class ScenarioLog: Sendable {
         /// The number of loads that have ended, with everything read back.
         package var endedLoads = 0
         package var snapshotsInstalled = 0
+        /// When each node last asked for pre-votes, and when it was last refused, in milliseconds since 1970.
+        var campaignedAt: [MemberID: Int64] = [:]
+        var refusedAt: [MemberID: Int64] = [:]
         /// The first problem of the nodes themselves.
         package var trouble: String?
 
@@ -52,7 +55,14 @@ package final class ScenarioLog: Sendable {
                 facts.endedLoads += 1
             }
         case .raft(let events):
-            for case .snapshotInstalled? in events.map(\.kind) { change { $0.snapshotsInstalled += 1 } }
+            for event in events {
+                switch event.kind {
+                case .snapshotInstalled?: change { $0.snapshotsInstalled += 1 }
+                case .preVoteAsked?: change { $0.campaignedAt[event.node] = event.at.milliseconds }
+                case .voteRefused(let candidate, _, _)?: change { $0.refusedAt[candidate] = event.at.milliseconds }
+                default: break
+                }
+            }
         case .notice(let text, isBad: true): change { $0.trouble = $0.trouble ?? text }
         default: break
         }

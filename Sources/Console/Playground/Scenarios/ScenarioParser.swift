@@ -305,7 +305,7 @@ package struct ScenarioParser {
     private static let conditions = [
         "a leader", "another leader", "no leader", "NODE leads", "NODES follow", "NODES down", "NODES up", "NODES caught up", "writes succeed", "writes fail", "500 writes", "a snapshot installed",
         "2 nodes down", "fault KIND", "fault PHRASE", "no fault", "/KEY exists", "/KEY is gone", "/KEY has version 2",
-        "{ctl: COMMAND, prints: TEXT}",
+        "NODES campaign", "NODES refused", "{ctl: COMMAND, prints: TEXT}",
     ]
 
     private mutating func wait(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> Scenario.Action {
@@ -355,6 +355,7 @@ package struct ScenarioParser {
 
     private static let nodeConditions: [(endings: [String], make: @Sendable (Scenario.Selector) -> Scenario.Condition)] = [
         (["caught up"], { .caughtUp($0) }), (["leads"], { .leads($0) }), (["follow", "follows"], { .follows($0) }), (["down"], { .down($0) }), (["up"], { .up($0) }),
+        (["campaign", "campaigns"], { .campaigns($0) }), (["refused"], { .refused($0) }),
     ]
 
     // MARK: Expectations

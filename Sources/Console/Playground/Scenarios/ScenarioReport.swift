@@ -117,6 +117,7 @@ package enum ScenarioText {
         case .put: "put"
         case .compact: "compact"
         case .time: "time"
+        case .fire: "fire"
         case .wait: "wait"
         case .hold: "hold"
         case .pause: "pause"
@@ -147,6 +148,8 @@ package enum ScenarioText {
         case .down(let nodes): clause(nodes, "is down", "are down")
         case .up(let nodes): clause(nodes, "is up", "are up")
         case .caughtUp(let nodes): clause(nodes, "has caught up", "have caught up")
+        case .campaigns(let nodes): clause(nodes, "has asked for pre-votes", "have asked for pre-votes")
+        case .refused(let nodes): "a vote for \(names(nodes)) is refused"
         case .writesSucceed: "writes succeed"
         case .writesFail: "writes fail"
         case .writes(let count): "\(ScenarioText.count(count)) writes were acknowledged"

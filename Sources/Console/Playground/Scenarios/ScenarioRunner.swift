@@ -56,6 +56,8 @@ package final class ScenarioRunner: Sendable {
         var explainedTerm: (term: Term, during: Term)?
         /// The faults that steps have added with a time limit.
         var timedFaults: Set<Fault> = []
+        /// A step has held the nodes' time, and no later one has released it.
+        var isHolding: Bool = false
         var notes: [String: String] = [:]
         /// Of the latest question.
         var choices: [String] = [], guess: String?
@@ -263,7 +265,7 @@ package final class ScenarioRunner: Sendable {
         while true {
             // Measure the time before the check, so that a machine that stalls never turns a true condition into a failure.
             let waited = (Clock.monotonicNanoseconds() - start) / 1_000_000
-            counted += (stage.timeMode ?? .normal).nodeMicroseconds(in: (waited - looked) * 1_000)
+            counted += countedMicroseconds(in: (waited - looked) * 1_000)
             looked = waited
             if try await condition() { return (Clock.monotonicNanoseconds() - start) / 1_000_000 }
             guard counted < milliseconds * 1_000 else {
@@ -378,11 +380,11 @@ package final class ScenarioRunner: Sendable {
             for number in 1...times { try await stage.put(times > 1 ? "\(key)/\(number)" : key, value, timeoutMilliseconds: 5_000) }
             return times > 1 ? "\(times) keys put below \(key)" : "\(key) put"
         case .compact: return "compacted up to revision \(try await stage.compact())"
-        case .time(let command):
-            let isWatched = reader != nil && !state.withLock(\.isPreparing)
-            guard stage.timeMode != nil, isWatched || command == .normal else { return "the time stays as it is" }
-            try await stage.changeTime(command)
-            return command == .normal ? "normal speed" : "slow motion"
+        case .time(let command): return try await changeTime(command)
+        case .fire(let selector):
+            let nodes: [MemberID] = try await resolve(selector)
+            try await fireTimers(of: nodes)
+            return "the timer has run out on \(names(nodes))"
         case .wait(let condition, let within):
             let waited = try await wait(condition, within)
             let leader = stage.views().agreedLeader.map { ", \(name($0.id)) leads term \($0.term)" } ?? ""
@@ -497,6 +499,10 @@ package final class ScenarioRunner: Sendable {
                 goal = commit
                 return view.isUp && view.leader == leader.id && view.applied >= commit
             }
+        case .campaigns(let selector):
+            return hasHappened(to: try await resolve(selector), since: state.withLock(\.mark.at)) { $0.campaignedAt }
+        case .refused(let selector):
+            return hasHappened(to: try await resolve(selector), since: state.withLock(\.mark.at)) { $0.refusedAt }
         case .writesSucceed: return { await self.canWrite() }
         case .writesFail: return { !(await self.canWrite()) }
         case .writes(let count):
@@ -537,7 +543,7 @@ package final class ScenarioRunner: Sendable {
         switch expectation {
         case .lostWrites(let most):
             // The watch receives the canary's writes a moment later than their acknowledgements.
-            _ = try? await until("until the canary's writes are looked for", 3_000) { log.facts.canaryCheck.confirmed + log.facts.canaryCheck.lost >= log.facts.canaryCheck.acknowledged - 10 }
+            _ = try? await until("until the test writes are checked", 3_000) { log.facts.canaryCheck.confirmed + log.facts.canaryCheck.lost >= log.facts.canaryCheck.acknowledged - 10 }
             try Task.checkCancellation()
             let facts = log.facts
             let written = facts.acknowledgedWrites + facts.canaryCheck.acknowledged
@@ -561,13 +567,13 @@ package final class ScenarioRunner: Sendable {
                 if await self.canWrite() { probed = Clock.now().milliseconds - mark.at }
                 return probed != nil
             }
-            if probed != nil { _ = try? await until("until the canary has reported its writes", 300) { log.facts.canary.resumed(after: mark.at) != nil } }
+            if probed != nil { _ = try? await until("until the test writes are reported", 300) { log.facts.canary.resumed(after: mark.at) != nil } }
             try Task.checkCancellation()
             let found = log.facts.canary.resumed(after: mark.at).map { min($0, probed ?? $0) } ?? probed
             return result("writes resumed", "within \(ScenarioText.milliseconds(within))", found.map { "after \(ScenarioText.milliseconds($0))" } ?? "not yet", found.map { $0 <= within } ?? false)
         case .writeGap(let most):
             let now = Clock.now().milliseconds
-            let isComplete = (try? await until("until the canary's writes are reported", 2_500) { log.facts.canary.resumed(after: now) != nil }) != nil
+            let isComplete = (try? await until("until the test writes are reported", 2_500) { log.facts.canary.resumed(after: now) != nil }) != nil
             try Task.checkCancellation()
             let gap = log.facts.canary.longestGap(since: startedAt, until: isComplete ? nil : Clock.now().milliseconds)
             return result("write gap", "at most \(ScenarioText.milliseconds(most))", ScenarioText.milliseconds(gap), gap <= most)

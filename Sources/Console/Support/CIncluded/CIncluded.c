@@ -37,6 +37,9 @@ static const qd_included_file files[] = {
     {"lessons/10-failover.yaml", (const unsigned char[]){
 #embed "../../../../lessons/10-failover.yaml"
     , 0}},
+    {"lessons/11-experiments.yaml", (const unsigned char[]){
+#embed "../../../../lessons/11-experiments.yaml"
+    , 0}},
     {"scenarios/clock-jump.yaml", (const unsigned char[]){
 #embed "../../../../scenarios/clock-jump.yaml"
     , 0}},

@@ -59,7 +59,7 @@ extension Model {
             ask(.lesson(verb == .back ? .back : .again))
         case .text: showMoreOfLesson()
         case .learn:
-            let size = Span("Ten lessons of five to ten minutes, each on a new cluster.", .text)
+            let size = Span("Eleven lessons of five to ten minutes, each on a new cluster.", .text)
             let lines = [[size], [Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
             overlay = Confirmation("Start the course?", lines) { $0.ask(.lesson(.open(nil))) }
         }
