@@ -46,7 +46,7 @@ steps:
       vote in term {{term}}, and need two. This term will never have a leader.
     view: elections
     panel: nodes
-    shows: [HELD, n1, n2, n3]
+    shows: [HELD, Split vote, candidate]
     reveal: neither node
 
   - say: >
@@ -134,7 +134,7 @@ steps:
       conflicts with the leader's log, and is drawn as `x`.
     view: elections
     panel: nodes
-    shows: [LEADER, n1, n2, n3]
+    shows: [LEADER, "■x"]
     time: normal
   - wait: {for: another leader, within: 30s}
   - time: slow

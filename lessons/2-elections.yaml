@@ -11,12 +11,12 @@ steps:
     put: /app/greeting hello
 
   - say: >
-      The leader also sends a heartbeat ten times a second. Each follower has an election timer of 1 to 2 s, shown under
-      TIMER. Every heartbeat restarts it. This is term {{term}}. A term begins with an election, and has at most one
+      The leader also sends a heartbeat ten times a second. Each follower has an election timer of 1 to 2 s, the bar in
+      its box. Every heartbeat restarts it. This is term {{term}}. A term begins with an election, and has at most one
       leader.
     view: elections
     panel: nodes
-    shows: [TIMER, n1, n2, n3, sends heartbeats]
+    shows: [LEADER, n1, n2, n3]
     pick: {first: leader}
   - note: {before: "{{term}}"}
   - ask: "{{first}} is about to die. Which node will lead next?"
@@ -44,7 +44,7 @@ steps:
   - say: "{{first}} still has its data on disk. It will start as a follower, learn of the new term from a heartbeat, and fetch the entries that it has missed."
     view: elections
     panel: nodes
-    shows: down
+    shows: killed
     task: Start {{first}} again with `R`.
     until: [first follows, all caught up]
     solution:
@@ -61,11 +61,11 @@ steps:
 
   - say: >
       A pause stops the process, and leaves its connections open. The nodes now run in slow motion, so you can see each
-      heartbeat. The failover will take about 15 s. `F` freezes the nodes, `A` then delivers one message, and `F` lets
-      them continue.
+      message as a dot, and votes are slowest. `F` freezes the nodes, `A` then delivers one message, and `F`
+      lets them continue.
     view: elections
     panel: nodes
-    shows: [TIMER, n1, n2, n3, SLOW]
+    shows: [n1, n2, n3, SLOW]
     time: slow
   - task: Pause the leader with `P`, and watch the timers.
     until: [fault pause second, another leader]
@@ -86,11 +86,11 @@ steps:
   - wait: {for: all follow}
 
   - say: >
-      Now the logs will differ. The lesson stops one follower, and writes five keys to the other two nodes. Each cell
-      under LOG is one entry. Its number is the term in which it was written.
+      Now the logs will differ. The lesson stops one follower, and writes five keys to the other two nodes. The lower
+      border of a box has the end of its log: a `■` for each committed entry, and then the last index.
     view: elections
     panel: nodes
-    shows: [LOG, n1, n2, n3, down]
+    shows: ["■", n1, n2, n3]
     pick: {third: leader, behind: any follower}
   - fault: stop behind
   - wait: {for: behind down}
@@ -103,11 +103,10 @@ steps:
   - say: >
       This time it was not chance. A node votes only for a candidate whose log is at least as new as its own, so
       {{ahead}} would never vote for {{behind}}. A majority has every acknowledged write, and the winner needs the votes
-      of a majority. So the winner has all acknowledged writes. After the course, `e` in this view lets you try this
-      yourself.
+      of a majority. So the winner has all acknowledged writes. Lesson 11 shows such a refusal in slow motion.
     view: elections
     panel: nodes
-    shows: [LOG, VOTE, LEADER]
+    shows: ["■", LEADER]
     fault: kill third
   - restart: behind
   - wait: {for: ahead leads, within: 20s}
@@ -120,7 +119,7 @@ steps:
       it a write. The followers receive the write, but the leader never learns that. So the client gets an error.
     view: elections
     panel: nodes
-    shows: [LOG, LEADER]
+    shows: ["■", LEADER]
     pick: {fourth: leader}
   - fault: cut followers -> fourth
   - ctl: put /app/order 42 --command-timeout=1s

@@ -53,7 +53,7 @@ steps:
       the other three elect a leader, and another client writes bob there.
     view: elections
     panel: nodes
-    shows: [isolated, LEADER, n5]
+    shows: [LEADER, n1, n5]
     fault: partition minority with leader | rest
   # The node itself must give up. Until then it would hand the write to a new leader.
   - ctl: put /app/owner mallory --command-timeout=15s
@@ -76,7 +76,7 @@ steps:
       the value may be stale, as alice is. Use it only where an old value does no harm.
     view: elections
     panel: nodes
-    shows: [isolated, LEADER, n5]
+    shows: [LEADER, n1, n5]
     ctl: get /app/owner --command-timeout=1s
     on: old
     fails: true
@@ -86,19 +86,19 @@ steps:
   - reveal: an error
 
   - say: >
-      {{old}} and {{friend}} still have the write of mallory in their logs. Its cell is in brackets, because it is not
-      committed. At the same position, the other nodes have an entry of a later term. To open the entry, select {{old}}
-      with the arrows and press `Enter`.
+      {{old}} and {{friend}} still have the write of mallory in their logs. The lower border of a box has the end of its
+      log, where `■` is a committed entry. This write is an `x`: at the same index, the leader has an entry of a later
+      term.
     view: elections
     panel: nodes
-    shows: [LOG, n1, n5, "]"]
+    shows: ["■x", n1, n5]
     ask: Which value will {{old}} have after the network heals?
     choices: [alice, mallory, bob]
 
   - say: The cut links carry messages again when the fault ends. The nodes now run in slow motion, so watch the logs of {{old}} and {{friend}}.
     view: elections
     panel: nodes
-    shows: [LOG, n1, n5, "]"]
+    shows: [LEADER, n1, n5]
     time: slow
   - task: Heal the network with `H`.
     until: [no fault, all caught up]
@@ -112,7 +112,7 @@ steps:
       committed, and its client got an error.
     view: elections
     panel: nodes
-    shows: [LOG, n1, n5]
+    shows: ["■", n1, n5]
     ctl: get /app/owner --consistency=s --print-value-only
     on: old
     prints: bob
@@ -140,9 +140,9 @@ steps:
   - say: >
       An election can fail, too. In a split vote, several nodes are candidates at once, and none gets a quorum. That is
       rare, so you see a recording from the simulator, which runs the same code. `'` goes to the next event, and `;`
-      goes back. VOTE shows each node's vote. The candidates try again after a random time, and one wins a later term.
-      In a playground, `e` in this view guides you to a split vote of your own.
+      goes back. Each box shows the node's term and vote. The candidates try again after a random time, and one wins a
+      later term. In lesson 11 you cause a split vote yourself.
     view: elections
     panel: nodes
-    shows: [VOTE, n1, n3]
+    shows: [REPLAY, n1, n3]
     simulate: {find: split-vote, seed: 230}
