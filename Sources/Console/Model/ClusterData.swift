@@ -101,6 +101,8 @@ public struct MemberState: Hashable, Codable, Sendable {
     package var stopSignalAt: Moment?
     /// When its process last responded to a call without the disk, while Status did not. nil: Status has responded since.
     package var liveAt: Moment?
+    /// true: its port refused a probe after a peer had reported their connection. nil: not since it last responded.
+    package var refusesWhileLinked: Bool?
     /// When a poll last timed out behind this console's own traffic. nil: the member has responded since.
     package var queuedAt: Moment?
 
@@ -108,7 +110,7 @@ public struct MemberState: Hashable, Codable, Sendable {
         case id, name, endpoint, role, presence = "health", term, commit, applied, lastIndex, dbSizeBytes
         case dbSizeInUseBytes, version, release, latencyMicroseconds, fsyncMicroseconds, startedAt, sampledAt, lag
         case isFsyncBound, hearsLeader, refusal, peerURLs, clientURLs, quotaBytes, isQuotaOnUsedBytes, errors, clock
-        case peers, fatalLine, loggedTrouble, stopSignalAt, liveAt, queuedAt
+        case peers, fatalLine, loggedTrouble, stopSignalAt, liveAt, queuedAt, refusesWhileLinked
     }
 
     package init(id: MemberID, name: String, endpoint: String, role: Role = .unknown, presence: Presence = .starting) {

@@ -48,7 +48,9 @@ import Testing
         switch item.connection {
         case .pending: break
         case .answers: members[2].presence = .answers
-        case .refused: members[2].presence = .down(since: ago(5_000), reason: "connection refused")
+        case .refused:
+            members[2].presence = .down(since: ago(5_000), reason: "connection refused")
+            members[2].refusesWhileLinked = true
         case .silent: members[2].presence = silence
         }
         switch item.report {

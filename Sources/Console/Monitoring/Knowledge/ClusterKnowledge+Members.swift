@@ -132,6 +132,9 @@ extension ClusterKnowledge {
             addAbsence(.unknown(since: since, reason: probe.reason), of: probe.member)
         }
         let members = cluster.members
+        if PresenceTracker.isRefusalWhileLinked(probe, of: members[place], among: members, at: now) {
+            cluster.members[place].refusesWhileLinked = true
+        }
         guard let new = presences.presence(of: members[place], after: probe, among: members, at: now) else { return }
         setPresence(new, place, at: now)
     }
@@ -224,6 +227,7 @@ extension ClusterKnowledge {
         presences[member.id].isKnown = true
         presences[member.id].isFirewalled = false
         cluster.members[place].liveAt = nil
+        cluster.members[place].refusesWhileLinked = nil
         // A member may respond once more after its signal.
         if member.presence != .answers { cluster.members[place].stopSignalAt = nil }
     }

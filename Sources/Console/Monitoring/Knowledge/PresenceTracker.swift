@@ -68,6 +68,18 @@ struct PresenceTracker: Sendable {
         return probe.isFinal || contact.failures >= 2 ? .unknown(since: since, reason: probe.reason) : nil
     }
 
+    /// Whether a port that has been closed for a while was still closed after a peer had reported their connection.
+    /// The order matters: a restarted member is connected again before the next probe finds its port open.
+    static func isRefusalWhileLinked(
+        _ probe: MissedProbe, of member: MemberState, among members: [MemberState], at now: Moment
+    ) -> Bool {
+        guard probe.isRefusal, member.presence.state == .down, let since = member.presence.since else { return false }
+        let earliest: Moment = since.later(by: .milliseconds(500))
+        let latest: Moment = probe.sentAt ?? now
+        let contacts: [PeerContact] = members.filter(\.isUp).flatMap { $0.peers ?? [] }.filter { $0.id == member.id }
+        return contacts.contains { $0.isConnected == true && $0.at >= earliest && $0.at <= latest }
+    }
+
     private static func isHeard(_ id: MemberID, by members: [MemberState], since: Moment) -> Bool {
         members.filter(\.isUp).flatMap { $0.peers ?? [] }.contains { peer in
             let isNew = peer.quietTime == .zero && peer.comparedWith.map { $0 >= since } == true

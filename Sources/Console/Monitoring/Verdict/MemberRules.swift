@@ -133,7 +133,7 @@ struct MemberRules {
             if peers.contains(where: { $0.isConnected == false }) { return nil }
             if hasSignal { return (.stopping, .log) }
             // A firewall that has just begun to refuse this machine looks the same.
-            let isConnected = peers.contains { $0.isConnected == true && $0.at.since(since) >= .milliseconds(500) }
+            let isConnected = member.refusesWhileLinked == true && peers.contains { $0.isConnected == true }
             let isNew = member.sampledAt != nil && now.since(since) < Self.shutdownLimit
             return isConnected && isNew ? (.stopping, .peers) : nil
         default: return nil

@@ -27,6 +27,22 @@ import Testing
         #expect(bench.health.problems.map(\.cause) == [] && areServing == [true, true, true])
     }
 
+    /// The peers may report the new connection before a probe finds the port open.
+    @Test(arguments: 0..<3, [Observer.Polling.console, .recorder])
+    func aRestartAfterACrashIsNoShutdown(member: Int, polling: Observer.Polling) {
+        for steps in 0..<60 {
+            let bench = ObserverBench(TroubleCase(), polling)
+            bench.run(seconds: 10)
+            bench.cluster.trouble.faults = [TroubleCase.Fault(kind: "down", member: member)]
+            bench.run(seconds: 2)
+            for _ in 0..<steps { bench.step() }
+            bench.cluster.trouble.faults = []
+            bench.run(seconds: 6)
+            let found = bench.states.flatMap { $0.state.verdict(at: $0.at).members.map(\.state) }
+            #expect(found.contains(.down) && !found.contains(.stopping), "after \(steps) steps")
+        }
+    }
+
     @Test(arguments: [[0], [1], [0, 1], [1, 2], [0, 1, 2]]) func hungStorageNeverAdvisesAStart(members: [Int]) {
         bench.run(seconds: 20)
         bench.cluster.blocked = Set(members)
