@@ -15,7 +15,7 @@ package struct ClusterVerdict: Hashable, Sendable {
     package let isOneSided: Bool
 
     fileprivate init(_ cluster: ClusterState, faults: [Fault], at now: Moment) {
-        let rules = MemberRules(cluster, at: now)
+        let rules = MemberRules(cluster, faults: faults, at: now)
         leadership = rules.leadership
         members = rules.verdicts
         quorum = Self.quorum(of: members, rules, faults: faults)

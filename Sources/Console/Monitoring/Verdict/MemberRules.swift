@@ -23,9 +23,11 @@ struct MemberRules {
     let cluster: ClusterState
     let now: Moment
     let leadership: Leadership
+    private let faults: [Fault]
 
-    init(_ cluster: ClusterState, at now: Moment) {
+    init(_ cluster: ClusterState, faults: [Fault], at now: Moment) {
         self.cluster = cluster
+        self.faults = faults
         self.now = now
         leadership = cluster.leadership(at: now)
     }
@@ -200,16 +202,18 @@ struct MemberRules {
 
     private func responding(_ member: MemberState) -> Finding {
         if leadership.member == member.id { return (.leader, nil) }
+        // A known fault outranks the guesses below, that the first heartbeat is still on its way.
+        let isCut: Bool = leader.map { leader in faults.contains { $0.cuts(from: leader.id, to: member.id) } } ?? false
         if member.role == .leader {
             // The last leader learns of its successor a moment later too.
-            if awaitsWinner(member, isSlowed: false) { return (.follower, nil) }
+            if !isCut, awaitsWinner(member, isSlowed: false) { return (.follower, nil) }
             return (.cutOff, "they follow \(leader?.name ?? "another leader") in a later term")
         }
         // The first heartbeat reaches a new process within a second. In slow motion it takes any time.
         let isSlowed = cluster.checks?.isSuspended == true
-        if leadership.exists, member.hearsLeader == false, !awaitsWinner(member, isSlowed: isSlowed) {
+        if leadership.exists, member.hearsLeader == false, isCut || !awaitsWinner(member, isSlowed: isSlowed) {
             let isNew = startedAt(member).map { (.zero..<Self.heartbeatDelay).contains(now.since($0)) } ?? false
-            return isSlowed || isNew ? (.starting, nil) : (.cutOff, "it has no leader, and they have one")
+            return (isSlowed || isNew) && !isCut ? (.starting, nil) : (.cutOff, "it has no leader, and they have one")
         }
         // One direction of its links may be broken: then heartbeats arrive, and its responses are lost.
         if leadership.exists, let contact = decidingContacts(member).first,
