@@ -10,22 +10,22 @@ public struct ClusterTime: Hashable, Sendable {
         case held
         /// The clocks run at normal speed until the next message arrives. Then the mode is `held` again.
         case stepping
+    }
 
-        /// The nodes' microseconds that pass in so many real ones.
-        public func nodeMicroseconds(in real: Int64) -> Int64 {
-            switch self {
-            case .normal, .stepping: real
-            case .slow: real / ClusterTime.slowdown
-            case .held: 0
-            }
-        }
+    /// The real seconds that one second of the nodes takes in slow motion. It follows the messages on their way.
+    public enum Slowdown {
+        /// Only timers run.
+        public static let timers: Int64 = 2
+        public static let messages: Int64 = 10
+        /// A request for a vote, or its response, travels for 1.4 s.
+        public static let votes: Int64 = 700
     }
 
     /// A message between its sender and its receiver.
     public struct Flight: Hashable, Sendable {
         public var id: UInt64
         public var message: FrameMessage
-        /// The nodes' time until it arrives, at most `travelMicroseconds`.
+        /// The nodes' time until it arrives, at most `travelMicroseconds(of:)`.
         public var leftMicroseconds: Int64
 
         public init(id: UInt64, message: FrameMessage, leftMicroseconds: Int64) {
@@ -35,12 +35,18 @@ public struct ClusterTime: Hashable, Sendable {
         }
     }
 
-    public static let slowdown: Int64 = 10
     /// The nodes' time that a message travels unless the mode is `normal`: half a heartbeat interval by default.
-    public static let travelMicroseconds: Int64 = 50_000
+    /// The messages of an election are as quick as in a real network. Otherwise a second timer would often run out
+    /// while they travel, and split the vote.
+    public static func travelMicroseconds(of message: FrameMessage) -> Int64 {
+        message.concernsElection ? 2_000 : 50_000
+    }
+
     public static let maxFlights = 64
 
     public var mode: Mode
+    /// The present pace of the mode `slow`: one of `Slowdown`.
+    public var slowdown: Int64 = Slowdown.messages
     /// Wall clock, microseconds since 1970.
     public var atMicroseconds: Int64
     /// The first messages, in the order of their arrival.
@@ -53,6 +59,15 @@ public struct ClusterTime: Hashable, Sendable {
     public init(mode: Mode = .normal, atMicroseconds: Int64 = 0) {
         self.mode = mode
         self.atMicroseconds = atMicroseconds
+    }
+
+    /// The nodes' microseconds that pass in so many real ones.
+    public func nodeMicroseconds(in real: Int64) -> Int64 {
+        switch mode {
+        case .normal, .stepping: real
+        case .slow: real / slowdown
+        case .held: 0
+        }
     }
 }
 

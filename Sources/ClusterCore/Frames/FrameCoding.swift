@@ -161,6 +161,7 @@ extension ClusterTime {
         out.put(omittedFlights)
         out.put(dropped.count)
         for message in dropped { message.write(to: &out) }
+        out.put(slowdown)
         return out.bytes
     }
 
@@ -175,6 +176,8 @@ extension ClusterTime {
             }
             time.omittedFlights = Int(try input.index())
             time.dropped = try input.list(upTo: Self.maxFlights, FrameMessage.init(from:))
+            // Recordings of 1.1.0 end here.
+            if !input.isAtEnd { time.slowdown = max(1, Int64(try input.count(upTo: 1_000_000))) }
             return time
         }
     }

@@ -44,4 +44,12 @@ public struct FrameMessage: Hashable, Sendable {
         self.kind = kind
         self.isLost = isLost
     }
+
+    /// It is a request for a vote or a pre-vote, its response, or a hand-over.
+    package var concernsElection: Bool {
+        switch kind {
+        case .voteRequest, .voteReply, .timeoutNow: true
+        default: false
+        }
+    }
 }

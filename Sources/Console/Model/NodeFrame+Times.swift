@@ -17,17 +17,17 @@ extension NodeFrame.Timer {
 }
 
 extension ClusterTime {
-    /// The time for which slow motion holds a message.
-    package static let travel = TimeSpan.microseconds(travelMicroseconds)
-
     package var at: Moment { Moment(microseconds: atMicroseconds) }
+
+    /// The time that passes on the nodes' clocks during a real span.
+    package func nodeTime(in real: TimeSpan) -> TimeSpan { .microseconds(nodeMicroseconds(in: real.microseconds)) }
 }
 
 extension ClusterTime.Flight {
     package var left: TimeSpan { .microseconds(leftMicroseconds) }
-}
-
-extension ClusterTime.Mode {
-    /// The time that passes on the nodes' clocks during a real span.
-    package func nodeTime(in real: TimeSpan) -> TimeSpan { .microseconds(nodeMicroseconds(in: real.microseconds)) }
+    /// The time for which slow motion holds its message. In recordings of 1.1.0, votes take 50 ms like all others.
+    package var travel: TimeSpan {
+        let usual: TimeSpan = .microseconds(ClusterTime.travelMicroseconds(of: message))
+        return left > usual ? .milliseconds(50) : usual
+    }
 }

@@ -18,7 +18,7 @@ private func words(_ fault: Fault) -> String {
 
 /// Five nodes that do as told: node 1 leads until it dies, then the first that lives.
 final class FakeStage: ScenarioStage {
-    var timeMode: ClusterTime.Mode? { state.withLock { $0.timeMode } }
+    var time: ClusterTime? { state.withLock { ClusterTime(mode: $0.timeMode) } }
 
     func changeTime(_ command: TimeCommand) async throws {
         change { $0.timeMode = command == .hold ? .held : command == .slow ? .slow : .normal }

@@ -17,23 +17,25 @@ import Testing
         var random = SeededGenerator(seed: seed)
         var timeline = Timeline()
         var real = Instant(nanoseconds: 1 << 40)
-        var waiting: [(message: Message, since: Instant)] = []
+        var waiting: [(message: Message, due: Instant)] = []
         for number in 1...2_000 as ClosedRange<UInt64> {
             let (mode, before) = (timeline.mode, timeline.now(real))
+            let report = timeline.report(at: real, wallMicroseconds: 0)
             let pause = TimeSpan.microseconds(.random(in: 0...200_000, using: &random))
             real = real + pause
             let now = timeline.now(real)
-            let expected = mode.nodeMicroseconds(in: pause.microseconds)
+            let expected = report.nodeMicroseconds(in: pause.microseconds)
             let passed = (now - before).microseconds
             #expect(mode == .stepping ? (0...expected).contains(passed) : abs(passed - expected) <= 1)
 
             let isDue = timeline.wait(at: real) == .zero
             let arrived = timeline.takeArrivals(at: real)
             #expect(arrived == waiting.prefix(arrived.count).map(\.message))
-            #expect(mode == .normal || waiting.prefix(arrived.count).allSatisfy { now - $0.since >= .milliseconds(50) })
-            #expect(isDue == (!arrived.isEmpty || timeline.mode != mode), "the wait misses or invents work")
+            #expect(mode == .normal || waiting.prefix(arrived.count).allSatisfy { now >= $0.due })
+            let hasChanged = timeline.mode != mode || timeline.slowdown != report.slowdown
+            #expect(isDue == (!arrived.isEmpty || hasChanged), "the wait misses or invents work")
             waiting.removeFirst(arrived.count)
-            if mode == .slow { #expect(waiting.allSatisfy { now - $0.since < .milliseconds(50) }) }
+            if mode == .slow { #expect(waiting.allSatisfy { now < $0.due }) }
 
             switch Int.random(in: 0..<10, using: &random) {
             case 0..<3: timeline.set([.normal, .slow, .held, .stepping].randomElement(using: &random)!, at: real)
@@ -42,7 +44,10 @@ import Testing
                 timeline.drop { $1 == lost }
                 waiting.removeAll { $0.message == lost }
             case _ where timeline.mode != .normal:
-                waiting.append((Self.message(number, isHeartbeat: .random(using: &random)), now))
+                let isHeartbeat = Bool.random(using: &random)
+                let due = now + .milliseconds(isHeartbeat ? 50 : 2)
+                waiting = waiting.map { ($0.message, min($0.due, due)) }
+                waiting.append((Self.message(number, isHeartbeat: isHeartbeat), due))
                 timeline.add(waiting[waiting.count - 1].message, bytes: 10, at: real)
             default: break
             }
@@ -57,7 +62,26 @@ import Testing
         for message in sent { timeline.add(message, bytes: 0, at: .zero) }
         timeline.set(.stepping, at: .zero)
         #expect(timeline.takeArrivals(at: .zero + .seconds(9)) == Array(sent.prefix(2)))
-        #expect(timeline.mode == .held && timeline.now(.zero + .seconds(20)) == .zero + .milliseconds(50))
+        #expect(timeline.mode == .held && timeline.now(.zero + .seconds(20)) == .zero + .milliseconds(2))
+    }
+
+    @Test func thePaceFollowsTheMessages() {
+        var timeline = Timeline()
+        var real = Instant.zero
+        /// The real time until the next arrival or change of the pace, and the pace before it.
+        func next() -> [Int64] {
+            let (wait, slowdown) = (timeline.wait(at: real) ?? .zero, timeline.slowdown)
+            real = real + wait
+            _ = timeline.takeArrivals(at: real)
+            return [wait.milliseconds, slowdown]
+        }
+        timeline.set(.slow, at: real)
+        timeline.add(Self.message(1, isHeartbeat: true), bytes: 0, at: real)
+        #expect([next(), next(), next()] == [[500, 10], [150, 10], [0, 2]])
+        timeline.add(Self.message(2), bytes: 0, at: real)
+        #expect(next() == [1_400, 700])
+        timeline.add(Self.message(3, isHeartbeat: true), bytes: 0, at: real)
+        #expect([next(), next()] == [[150, 700], [497, 10]])
     }
 
     @Test func messagesBeyondTheLimitAreLostAndReported() {

@@ -17,7 +17,7 @@ package final class SlowMotion: Sendable {
         var clockObservers: [MemberID: @Sendable () -> Void] = [:]
         var deliver: @Sendable (Message) -> Void = { _ in }
         var listener: @Sendable (ClusterTime) -> Void = { _ in }
-        var reported = (mode: ClusterTime.Mode.normal, at: Instant.zero)
+        var reported = (mode: ClusterTime.Mode.normal, slowdown: ClusterTime.Slowdown.messages, at: Instant.zero)
         var tickedAt = Instant.zero
         /// The earliest time for which `advance` is scheduled.
         var wakeAt = Instant.distantFuture
@@ -25,7 +25,7 @@ package final class SlowMotion: Sendable {
 
     /// While the time is not normal, each node takes a turn this often. That keeps its reports current.
     private static let tick = TimeSpan.milliseconds(100)
-    /// The least time between two reports of the same mode.
+    /// The least time between two reports of the same mode and pace.
     private static let reportInterval = TimeSpan.milliseconds(20)
 
     private let state: NIOLockedValueBox<State>
@@ -158,12 +158,13 @@ package final class SlowMotion: Sendable {
             let arrived = state.timeline.takeArrivals(at: real)
             let mode = state.timeline.mode
             // A short step begins and ends between two reports.
-            let isUrgent = reportsAtOnce || mode != state.reported.mode || mode == .held && !arrived.isEmpty
+            let hasChanged = mode != state.reported.mode || state.timeline.slowdown != state.reported.slowdown
+            let isUrgent = reportsAtOnce || hasChanged || mode == .held && !arrived.isEmpty
             var report: ClusterTime?
             if state.timeline.hasNews, isUrgent || real - state.reported.at >= Self.reportInterval {
                 report = state.timeline.report(at: real, wallMicroseconds: SystemClock().wallMicroseconds())
                 state.timeline.markReported()
-                state.reported = (mode, real)
+                state.reported = (mode, state.timeline.slowdown, real)
             }
             let isTickDue = isUrgent || real - state.tickedAt >= Self.tick
             if isTickDue { state.tickedAt = real }

@@ -6,7 +6,8 @@ import Raft
 /// The time that the nodes of a playground share, and the messages that wait for it. A value without a clock: each call
 /// gets the real time.
 ///
-/// The nodes' time never goes back. Messages arrive in the order in which they came.
+/// The nodes' time never goes back. Messages arrive in the order in which they came. Slow motion is quick while only
+/// timers run, slower while messages travel, and slowest while those of an election do.
 struct Timeline {
     private struct Flight {
         var id: UInt64
@@ -27,9 +28,15 @@ struct Timeline {
     /// A step without any message ends after this time, which is longer than the default timers.
     static let longestStep = TimeSpan.seconds(3)
 
-    private let travel: TimeSpan
+    /// The real time for which the pace stays slow after an arrival. The receiver's response is sent within it.
+    static let responseTime: TimeSpan = .milliseconds(150)
+
+    private let longestTravel: TimeSpan
     private(set) var mode = ClusterTime.Mode.normal
-    /// The real time at which the mode began, and the nodes' time then.
+    private(set) var slowdown: Int64 = ClusterTime.Slowdown.messages
+    /// The real time before which the pace does not rise.
+    private var slowUntil: Instant = .zero
+    /// The real time at which the mode or the pace began, and the nodes' time then.
     private var anchor = (real: Instant.zero, nodes: Instant.zero)
     private var step: Step?
     private var flights = Deque<Flight>()
@@ -41,7 +48,7 @@ struct Timeline {
 
     /// With a short election timeout, messages travel faster: an election needs four ways within one timeout.
     init(electionTimeout: TimeSpan = .seconds(1)) {
-        travel = min(.microseconds(ClusterTime.travelMicroseconds), electionTimeout / 20)
+        longestTravel = electionTimeout / 20
     }
 
     // MARK: The clock
@@ -50,7 +57,7 @@ struct Timeline {
         let passed = real - anchor.real
         return switch mode {
         case .normal: anchor.nodes + passed
-        case .slow: anchor.nodes + passed / ClusterTime.slowdown
+        case .slow: anchor.nodes + passed / slowdown
         case .held: anchor.nodes
         case .stepping: min(anchor.nodes + passed, step?.limit ?? .distantFuture)
         }
@@ -60,7 +67,7 @@ struct Timeline {
     func realTime(for span: TimeSpan) -> TimeSpan? {
         switch mode {
         case .normal, .stepping: span
-        case .slow: TimeSpan(clampingNanoseconds: Double(span.nanoseconds) * Double(ClusterTime.slowdown))
+        case .slow: TimeSpan(clampingNanoseconds: Double(span.nanoseconds) * Double(slowdown))
         case .held: nil
         }
     }
@@ -70,9 +77,25 @@ struct Timeline {
         guard new != mode else { return }
         anchor = (real, now(real))
         (mode, step, hasNews) = (new, nil, true)
+        if new == .slow {
+            // The next heartbeat is sent within a second.
+            (slowdown, slowUntil) = (max(wantedSlowdown, ClusterTime.Slowdown.messages), real + .seconds(1))
+        }
         guard new == .stepping else { return }
         let next = flights.first { !$0.message.isHeartbeat } ?? flights.first
         step = Step(flight: next?.id, limit: max(anchor.nodes, next?.due ?? anchor.nodes + Self.longestStep))
+    }
+
+    private var wantedSlowdown: Int64 {
+        if flights.contains(where: \.message.concernsElection) { return ClusterTime.Slowdown.votes }
+        return flights.isEmpty ? ClusterTime.Slowdown.timers : ClusterTime.Slowdown.messages
+    }
+
+    private mutating func adjustPace(at real: Instant) {
+        guard mode == .slow, case let wanted = wantedSlowdown, wanted != slowdown else { return }
+        guard wanted > slowdown || real >= slowUntil else { return }
+        anchor = (real, now(real))
+        (slowdown, hasNews) = (wanted, true)
     }
 
     // MARK: Messages
@@ -84,7 +107,13 @@ struct Timeline {
         lastID += 1
         bytes += size
         let now = now(real)
-        flights.append(Flight(id: lastID, message: message, bytes: size, due: now + travel))
+        let travel: TimeSpan = .microseconds(ClusterTime.travelMicroseconds(of: FrameMessage(message)))
+        let due: Instant = now + min(travel, longestTravel)
+        // A quick message must not wait for the slow ones before it.
+        let firstLater: Int = flights.lastIndex { $0.due <= due }.map { $0 + 1 } ?? 0
+        for place in firstLater..<flights.count { flights[place].due = due }
+        flights.append(Flight(id: lastID, message: message, bytes: size, due: due))
+        adjustPace(at: real)
         if mode == .stepping, step?.flight == nil { step?.limit = now }
     }
 
@@ -98,6 +127,10 @@ struct Timeline {
             hasNews = true
         }
         if let step, now >= step.limit { set(.held, at: real) }
+        // Other traffic must not keep the pace of the votes.
+        let keepsPace: Bool = slowdown < ClusterTime.Slowdown.votes || arrived.contains(where: \.concernsElection)
+        if !arrived.isEmpty, keepsPace { slowUntil = real + Self.responseTime }
+        adjustPace(at: real)
         return arrived
     }
 
@@ -114,7 +147,9 @@ struct Timeline {
     func wait(at real: Instant) -> TimeSpan? {
         if mode == .normal { return flights.isEmpty ? nil : .zero }
         let due = flights.first.flatMap { hasArrived($0, at: .distantFuture) ? $0.due : nil }
-        return [due, step?.limit].compactMap(\.self).min().flatMap { realTime(for: max(.zero, $0 - now(real))) }
+        let next = [due, step?.limit].compactMap(\.self).min().flatMap { realTime(for: max(.zero, $0 - now(real))) }
+        let rise: TimeSpan? = mode == .slow && wantedSlowdown < slowdown ? max(.zero, slowUntil - real) : nil
+        return [next, rise].compactMap(\.self).min()
     }
 
     /// - Returns: the number of lost messages.
@@ -140,6 +175,7 @@ struct Timeline {
     func report(at real: Instant, wallMicroseconds: Int64) -> ClusterTime {
         let now = now(real)
         var time = ClusterTime(mode: mode, atMicroseconds: wallMicroseconds)
+        time.slowdown = slowdown
         time.flights = flights.prefix(ClusterTime.maxFlights).map {
             .init(id: $0.id, message: FrameMessage($0.message), leftMicroseconds: max(0, ($0.due - now).microseconds))
         }

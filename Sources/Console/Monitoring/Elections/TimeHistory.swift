@@ -4,25 +4,23 @@ import QuarterdeckModel
 /// The past speeds of a playground's time. It converts real spans into the nodes' spans, and finds the figures that
 /// slow motion has distorted.
 package struct TimeHistory: Hashable, Sendable {
-    private struct Change: Hashable {
-        var at: Moment
-        var mode: ClusterTime.Mode
-    }
-
-    /// Each step makes two changes.
+    /// Each step makes two changes, and an election in slow motion four.
     private static let maxChanges = 4_096
 
     /// The newest report.
     package private(set) var now = ClusterTime()
-    private var changes: [Change] = []
+    /// The reports of a new mode or pace, without their messages.
+    private var changes: [ClusterTime] = []
 
     package init() {}
 
     package mutating func take(_ time: ClusterTime) {
-        if time.mode != now.mode {
+        if time.mode != now.mode || time.mode == .slow && time.slowdown != now.slowdown {
             if changes.count == Self.maxChanges { changes.removeFirst(Self.maxChanges / 4) }
             let at = max(time.at, changes.last?.at ?? .epoch)
-            changes.append(Change(at: at, mode: time.mode))
+            var change = ClusterTime(mode: time.mode, atMicroseconds: at.microseconds)
+            change.slowdown = time.slowdown
+            changes.append(change)
         }
         now = time
     }
@@ -37,7 +35,7 @@ package struct TimeHistory: Hashable, Sendable {
         var end = end
         for change in changes.reversed() where change.at < end {
             guard end > start else { break }
-            sum = sum + change.mode.nodeTime(in: end.since(max(start, change.at)))
+            sum = sum + change.nodeTime(in: end.since(max(start, change.at)))
             end = change.at
         }
         return sum + max(.zero, end.since(start))
@@ -49,7 +47,7 @@ package struct TimeHistory: Hashable, Sendable {
         var end = end
         for change in changes.reversed() where change.at < end && span > .zero {
             let length = end.since(change.at)
-            let passed = change.mode.nodeTime(in: length)
+            let passed = change.nodeTime(in: length)
             if passed >= span { return end.earlier(by: length.scaled(by: span, over: passed)) }
             span = span - passed
             end = change.at

@@ -64,8 +64,8 @@ extension ElectionHistory {
     private func flights(at: Moment) -> [Transit] {
         let passed = time.nodeTime(from: time.now.at, to: at)
         return time.now.flights.map { flight in
-            let left = min(max(.zero, flight.left - passed), ClusterTime.travel)
-            let percent = 100 - (left * 100).count(of: ClusterTime.travel)
+            let left = min(max(.zero, flight.left - passed), flight.travel)
+            let percent = 100 - (left * 100).count(of: flight.travel)
             return Transit(message: flight.message, fate: .onTheWay(percent: percent), flight: flight.id)
         }
     }

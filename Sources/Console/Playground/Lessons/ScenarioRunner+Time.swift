@@ -35,7 +35,7 @@ extension ScenarioRunner {
     /// The part of a real span that counts for the limit of a wait: the nodes' time. While a step holds that time, the
     /// whole span counts, because the wait would never end otherwise.
     func countedMicroseconds(in real: Int64) -> Int64 {
-        guard let mode = stage.timeMode, mode != .held || !state.withLock(\.isHolding) else { return real }
-        return mode.nodeMicroseconds(in: real)
+        guard let time = stage.time, time.mode != .held || !state.withLock(\.isHolding) else { return real }
+        return time.nodeMicroseconds(in: real)
     }
 }

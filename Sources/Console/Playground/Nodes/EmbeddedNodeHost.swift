@@ -222,7 +222,7 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
             return "the nodes run at normal speed"
         case .slow:
             motion.set(.slow)
-            return "slow motion: 1 s of the nodes takes \(ClusterTime.slowdown) s"
+            return "slow motion: quick while only timers run, slow while messages travel"
         case .hold:
             motion.set(.held)
             return "the nodes' time is held"

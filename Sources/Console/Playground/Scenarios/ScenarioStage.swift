@@ -25,7 +25,7 @@ package protocol ScenarioStage: AnyObject, Sendable {
     func removeNodes(_ nodes: [MemberID]) async throws -> String
 
     /// The speed of the nodes' time. nil: these nodes do not have slow motion.
-    var timeMode: ClusterTime.Mode? { get }
+    var time: ClusterTime? { get }
     func changeTime(_ command: TimeCommand) async throws
 
     /// nil: stops the load, and returns when everything that it wrote has been read back.
@@ -44,4 +44,8 @@ package protocol ScenarioStage: AnyObject, Sendable {
 
     /// Heals the faults of this scenario, stops its load, and deletes its own keys. Always returns.
     func end() async
+}
+
+extension ScenarioStage {
+    package var timeMode: ClusterTime.Mode? { time?.mode }
 }

@@ -64,7 +64,7 @@ struct PlaygroundCommands: SessionPart {
         let slowdown: Int64 =
             switch time.mode {
             case .normal, .stepping: 1
-            case .slow: ClusterTime.slowdown
+            case .slow: time.slowdown
             case .held: 0
             }
         services?.shop.follow(ClientClock.Pace(lag: host.timeLag, slowdown: slowdown))

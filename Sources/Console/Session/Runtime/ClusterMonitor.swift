@@ -18,7 +18,7 @@ final class ClusterMonitor: Sendable {
         var lostAt: [MemberID: Moment] = [:]
         var isRefused = false
         var isSlowed = false
-        var timeMode = ClusterTime.Mode.normal
+        var pace = (mode: ClusterTime.Mode.normal, slowdown: ClusterTime.Slowdown.messages)
         var historyNumber: Int?
     }
 
@@ -84,7 +84,8 @@ final class ClusterMonitor: Sendable {
             if !relevant.isEmpty { observer.send(.report(.logs(relevant))) }
             receive(logged: lines.flatMap(\.consensus))
         case .time(let time):
-            let hasChanged = state.withLock { exchange(&$0.timeMode, with: time.mode) } != time.mode
+            let pace = (mode: time.mode, slowdown: time.slowdown)
+            let hasChanged = state.withLock { exchange(&$0.pace, with: pace) } != pace
             if hasChanged { observer.send(.report(.time(time))) }
         case .faults(let faults):
             observer.send(.report(.faults(faults)))

@@ -161,7 +161,7 @@ package final class SessionStage: ScenarioStage {
 
     // MARK: The end
 
-    package var timeMode: ClusterTime.Mode? { host.time?.mode }
+    package var time: ClusterTime? { host.time }
 
     package func changeTime(_ command: TimeCommand) async throws { _ = try host.changeTime(command) }
 
