@@ -56,7 +56,7 @@ import Testing
 
     /// A console that plays the recording, up to any time.
     private struct Player {
-        private var knowledge = ClusterKnowledge()
+        var knowledge = ClusterKnowledge()
         private(set) var frames: [NodeFrame] = []
         private(set) var writes: [CanaryWrite] = []
         private var events: ArraySlice<RecordedEvent>
@@ -71,14 +71,15 @@ import Testing
             events = try lines.map { try JSONDecoder().decode(RecordedEvent.self, from: $0) }[...]
         }
 
-        mutating func play(until microseconds: Int64) {
+        /// - Parameter deliver: false: the caller applies the frames.
+        mutating func play(until microseconds: Int64, deliver: Bool = true) {
             while let next = events.first, next.at.milliseconds <= microseconds / 1_000 {
                 events.removeFirst()
                 switch next.event {
                 case .cluster, .raft, .events: knowledge.apply(.published(next.event), at: next.at)
                 case .canary(let fresh): writes += fresh
                 case .frames(let fresh):
-                    knowledge.apply(.published(next.event), at: next.at)
+                    if deliver { knowledge.apply(.published(next.event), at: next.at) }
                     frames += fresh
                 default: break
                 }
@@ -113,7 +114,7 @@ import Testing
             // The picture has one state for each microsecond.
             guard (simulation.queue.nextAt ?? .max) / 1_000 > simulation.time / 1_000 else { continue }
             player.play(until: now)
-            for node in player.history.picture(at: Moment(microseconds: now)).nodes {
+            for node in player.history.reports(at: Moment(microseconds: now)).nodes {
                 guard let states = past[node.id], let truth = states.last?.truth else { continue }
                 var place: String { "seed \(seed), \(now - origin) µs" }
                 try #require(truth.hasElectionState(of: node), "\(place): \(truth) is drawn as \(node)")
@@ -205,6 +206,67 @@ import Testing
         }
         print("\(profile): \(sums[0]) nodes compared, \(sums[1]) with the log of that step, \(sums[2]) terms")
         #expect(sums[0] > 100 * seeds.count && sums[2] > seeds.count)
+    }
+
+    /// The rules of Raft that a picture breaks. A node that does not report may be in any state.
+    private static func brokenRules(of picture: ClusterPicture) -> [String] {
+        let known = picture.nodes.filter { !$0.isOld }.compactMap(\.frame)
+        let unknown = picture.nodes.count - known.count
+        var broken: [String] = []
+        for frame in known {
+            let holders = known.count { other in
+                other.lastIndex >= frame.commit
+                    && Set([other, frame].compactMap { $0.term(at: frame.commit) }).count <= 1
+            }
+            if holders + unknown < picture.quorum { broken.append("a committed entry is not on a majority") }
+            if frame.commit > frame.lastIndex { broken.append("a commit is beyond its log") }
+            if known.contains(where: { $0.node == frame.vote && $0.term < frame.term }) {
+                broken.append("a vote has no candidate")
+            }
+            guard frame.role == .leader else { continue }
+            if known.count(where: { $0.term >= frame.term }) + unknown < picture.quorum {
+                broken.append("a leader has no majority")
+            }
+            for other in known where other.node != frame.node && other.term == frame.term {
+                if other.role == .leader { broken.append("a term has two leaders") }
+                if other.term(at: other.lastIndex) == frame.term, other.lastIndex > frame.lastIndex {
+                    broken.append("a follower is ahead of its leader")
+                }
+                if other.term(at: other.commit) == frame.term, other.commit > frame.commit {
+                    broken.append("a follower commits before its leader")
+                }
+            }
+        }
+        return broken
+    }
+
+    /// Each node's reports reach the console with a delay of their own, as on a busy machine.
+    @Test(arguments: [Profile.ambush, .swarm, .restarts, .sequential])
+    func aPictureShowsOneInstant(profile: Profile) async throws {
+        var counts = (pictures: 0, impossibleReports: 0)
+        for seed in Cases.all(20...39, inCI: 20...21) as ClosedRange<UInt64> {
+            var player = try await Self.onLargeStack { try Player(seed: seed, profile: profile, span: .seconds(10)) }
+            var delivered: [MemberID: Int] = [:]
+            for milliseconds in stride(from: Int64(0), to: 10_000, by: 37) {
+                let now = Moment(microseconds: Self.origin + milliseconds * 1_000)
+                player.play(until: now.microseconds, deliver: false)
+                for (node, all) in Dictionary(grouping: player.frames, by: \.node) {
+                    let delay = TimeSpan.milliseconds(Int64((node.rawValue &+ seed) % 4) * 40)
+                    let due = all.dropFirst(delivered[node] ?? 0).prefix { $0.at.later(by: delay) <= now }
+                    delivered[node, default: 0] += due.count
+                    player.knowledge.apply(.published(.frames(Array(due))), at: now)
+                }
+                let picture = player.history.picture(at: now)
+                for drawn in [picture, WritePassage(picture, in: player.history).picture] {
+                    let broken = Self.brokenRules(of: drawn)
+                    try #require(broken.isEmpty, "seed \(seed), \(milliseconds) ms: \(broken) in \(drawn)")
+                }
+                counts.pictures += 1
+                if !Self.brokenRules(of: player.history.reports(at: now)).isEmpty { counts.impossibleReports += 1 }
+            }
+        }
+        print("\(profile): \(counts.impossibleReports) of \(counts.pictures) sets of reports were impossible")
+        #expect(counts.impossibleReports > 0 || profile != .sequential)
     }
 
     @Test func aShortRunIsDrawnTruly() async throws { try await Self.compare(.ambush, seeds: 1...1, seconds: 3) }

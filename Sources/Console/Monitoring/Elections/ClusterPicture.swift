@@ -26,6 +26,9 @@ package struct ClusterPicture: Hashable, Sendable {
         package var takesPart: Bool { !isOld && ![.down, .paused, .hung, .cutOff].contains(state) }
         package var isVoter: Bool { state != .learner && frame?.role != .learner }
 
+        /// etcd reports only its committed entries.
+        package var logEnd: UInt64? { lastIndex ?? commit }
+
         package func entry(at index: UInt64) -> EntryID? {
             frame?.term(at: index).map { .init(index: index, term: $0) }
         }
@@ -54,7 +57,8 @@ package struct ClusterPicture: Hashable, Sendable {
             var node = nodes[place]
             node.isOld = [.down, .paused, .hung, .unreachable, .unknown].contains(node.state)
             if let member = cluster.members.first(where: { $0.id == node.id }) {
-                (node.term, node.lastIndex) = (member.term, member.lastIndex)
+                if member.term ?? .zero > node.term ?? .zero { (node.term, node.vote) = (member.term, nil) }
+                node.lastIndex = member.lastIndex
                 (node.commit, node.applied) = (member.commit, member.applied)
             }
             if let sample = samples[node.id], sample.term >= node.term ?? .zero {
@@ -63,6 +67,24 @@ package struct ClusterPicture: Hashable, Sendable {
             }
             nodes[place] = node
         }
+        alignPolledLogs()
+    }
+
+    /// The indexes that a drawing of the logs shows, ascending. If the logs differ by more than fits, it keeps their
+    /// ends and their commit points.
+    package func logIndexes(count: Int, open: UInt64?) -> [UInt64] {
+        let ends: [UInt64] = nodes.compactMap(\.logEnd).sorted(by: >)
+        let commits: [UInt64] = nodes.compactMap(\.commit)
+        let firstOpen: [UInt64] = nodes.compactMap { node in
+            node.commit.flatMap { $0 < node.logEnd ?? 0 ? $0 + 1 : nil }
+        }
+        let last: UInt64 = ends.first ?? 0
+        let newest: [UInt64] = (0..<UInt64(max(0, count))).filter { $0 < last }.map { last - $0 }
+        var indexes: [UInt64] = []
+        for index in [open].compactMap(\.self) + ends + firstOpen + commits + newest {
+            if index > 0, indexes.count < count, !indexes.contains(index) { indexes.append(index) }
+        }
+        return indexes.sorted()
     }
 }
 
@@ -70,19 +92,27 @@ extension ElectionHistory {
     /// A node reports several times a second. After this much of the nodes' time, its frame is old.
     private static let silenceLimit = TimeSpan.seconds(3)
 
-    /// The picture at a wall time. It costs one binary search for each node.
-    package func picture(at: Moment) -> ClusterPicture {
+    /// Each node's newest report at a wall time. Their ages differ, so `picture(at:)` makes one instant of them.
+    /// It costs one binary search for each node.
+    func reports(at: Moment) -> ClusterPicture {
         var picture = ClusterPicture()
         picture.at = at
-        picture.nodes = lanes.map { node(of: $0, at: at) }
+        picture.nodes = lanes.map { node(of: $0, at: at, reportedUntil: at) }
         return picture
     }
 
     package func hasFrames(at: Moment) -> Bool { lanes.contains { frames.frames(of: $0.member, at: at) != nil } }
 
-    private func node(of lane: NodeLane, at: Moment) -> ClusterPicture.Node {
+    func node(of lane: NodeLane, at: Moment, reportedUntil end: Moment) -> ClusterPicture.Node {
         var node = ClusterPicture.Node(id: lane.member, name: lane.name, state: lane.state(at: at) ?? .starting)
-        guard let (frame, next) = frames.frames(of: lane.member, at: at) else { return node }
+        guard let (frame, next) = frames.frames(of: lane.member, at: end) else {
+            // The log of an etcd has its votes.
+            let vote: CastVote? = castVotes.last { $0.voter == lane.member && $0.at <= at }
+            if vote?.term == terms.last(where: { $0.at <= at })?.term {
+                (node.term, node.vote) = (vote?.term, vote?.candidate)
+            }
+            return node
+        }
         let passed = time.nodeTime(from: frame.at, to: at)
         let away = lane.lossBefore(at)?.state
         node.frame = frame

@@ -278,6 +278,13 @@ package struct ElectionHistory: Hashable, Sendable {
     // MARK: Reading
 
     package var marks: [FaultMark] { evidence.marks }
+
+    /// The faults of the nodes that were active at a time, oldest first.
+    package func faults(at: Moment) -> [Fault] {
+        let past: [FaultMark] = marks.filter { $0.at <= at }
+        let ended: Set<Int> = Set(past.filter { !$0.isOn }.map(\.id))
+        return past.filter { $0.isOn && !ended.contains($0.id) }.map(\.fault)
+    }
     package var time: TimeHistory { evidence.time }
     package var newest: Election? { pending ?? elections.last }
     /// Newest first, the one under way on top.
@@ -297,7 +304,7 @@ package struct ElectionHistory: Hashable, Sendable {
     /// The steps as the screen lists them. The step that ends the outage has the outage's length as its time.
     package func summary(of election: Election) -> [Election.Step] {
         var steps = election.addingFirstWrite(
-            to: election.isOutline ? election.steps : election.summary, "The canary's first write succeeds")
+            to: election.isOutline ? election.steps : election.summary, "The first test write succeeds")
         guard let end = election.noWrites.map(election.lostAt.later), !election.isOutline,
             let last = steps.lastIndex(where: { $0.tone == .ok && $0.at.since(end).magnitude <= Self.rounding }),
             last > 0, steps[last - 1].at <= end, last + 1 == steps.count || end <= steps[last + 1].at
