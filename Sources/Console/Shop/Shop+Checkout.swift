@@ -93,6 +93,7 @@ private final class Checkout: Sendable {
         let (item, cents) = Shop.prices.randomElement()!
         let count = Int.random(in: 1...3)
         let order = #"{"item":"\#(item)","count":\#(count),"cents":\#(count * cents)}"#
-        try await shop.client.put(key, order, lease: lease)
+        // A write that a node has passed on to a dead leader is lost, and only its time limit ends the wait.
+        try await shop.client.put(key, order, lease: lease, options: CallOptions(timeout: .seconds(2)))
     }
 }
