@@ -101,7 +101,8 @@ public struct MemberState: Hashable, Codable, Sendable {
     package var stopSignalAt: Moment?
     /// When its process last responded to a call without the disk, while Status did not. nil: Status has responded since.
     package var liveAt: Moment?
-    /// true: its port refused a probe after a peer had reported their connection. nil: not since it last responded.
+    /// Since it last responded. true: its port refused a probe after a peer had reported their connection. false: a
+    /// peer has lost that connection, so a later one is that of a new process.
     package var refusesWhileLinked: Bool?
     /// When a poll last timed out behind this console's own traffic. nil: the member has responded since.
     package var queuedAt: Moment?

@@ -133,7 +133,7 @@ extension ClusterKnowledge {
         }
         let members = cluster.members
         if PresenceTracker.isRefusalWhileLinked(probe, of: members[place], among: members, at: now) {
-            cluster.members[place].refusesWhileLinked = true
+            cluster.members[place].refusesWhileLinked = members[place].refusesWhileLinked ?? true
         }
         guard let new = presences.presence(of: members[place], after: probe, among: members, at: now) else { return }
         setPresence(new, place, at: now)
@@ -147,6 +147,9 @@ extension ClusterKnowledge {
             other.id != id && peers.contains { $0.isConnected != nil } && !peers.contains { $0.id == other.id }
         }
         let unreached = missing.map { PeerContact(id: $0.id, isConnected: false, quietMilliseconds: nil, at: at) }
+        for peer in peers where peer.isConnected == false {
+            change(peer.id) { if $0.presence.state == .down { $0.refusesWhileLinked = false } }
+        }
         cluster.members[place].peers = (peers + unreached).map { peer in
             guard let since = leadership.reportedSince[id], let quiet = peer.quietTime else { return peer }
             var peer = peer

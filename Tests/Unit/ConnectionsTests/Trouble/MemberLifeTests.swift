@@ -27,20 +27,24 @@ import Testing
         #expect(bench.health.problems.map(\.cause) == [] && areServing == [true, true, true])
     }
 
-    /// The peers may report the new connection before a probe finds the port open.
-    @Test(arguments: 0..<3, [Observer.Polling.console, .recorder])
-    func aRestartAfterACrashIsNoShutdown(member: Int, polling: Observer.Polling) {
-        for steps in 0..<60 {
-            let bench = ObserverBench(TroubleCase(), polling)
-            bench.run(seconds: 10)
-            bench.cluster.trouble.faults = [TroubleCase.Fault(kind: "down", member: member)]
-            bench.run(seconds: 2)
-            for _ in 0..<steps { bench.step() }
-            bench.cluster.trouble.faults = []
-            bench.run(seconds: 6)
-            let found = bench.states.flatMap { $0.state.verdict(at: $0.at).members.map(\.state) }
-            #expect(found.contains(.down) && !found.contains(.stopping), "after \(steps) steps")
+    /// The peers may report the new connection before a probe finds the port open. They may also have missed the end,
+    /// between two readings of their metrics.
+    @Test(arguments: [true, false]) func aRestartAfterACrashIsNoShutdown(isEndSeen: Bool) {
+        bench.run(seconds: 20)
+        let id = bench.observer.cluster.members[0].id
+        func refuse() { bench.send(.report(.noResponse(MissedProbe(id, reason: "refused", isRefusal: true)))) }
+        func readPeers(isConnected: Bool) {
+            bench.cluster.now = bench.cluster.now.later(by: .milliseconds(600))
+            let contact = PeerContact(id: id, isConnected: isConnected, quietMilliseconds: 0, at: bench.cluster.now)
+            for peer in verdicts.dropFirst() { bench.send(.report(.peers([contact], of: peer.id))) }
         }
+        refuse()
+        if isEndSeen { readPeers(isConnected: false) }
+        readPeers(isConnected: true)
+        #expect(verdicts[0].state == .down)
+        // Only a port that stays closed beside an unbroken connection shows a shutdown.
+        refuse()
+        #expect(verdicts[0].state == (isEndSeen ? .down : .stopping))
     }
 
     @Test(arguments: [[0], [1], [0, 1], [1, 2], [0, 1, 2]]) func hungStorageNeverAdvisesAStart(members: [Int]) {

@@ -12,8 +12,6 @@ final class ObserverBench {
     private(set) var observer: Observer
     /// The state that a screen would show.
     private(set) var shown: ClusterState?
-    /// Each state that was published, with its time.
-    private(set) var states: [(at: Moment, state: ClusterState)] = []
     private(set) var events: [ClusterEvent.Kind] = []
     private(set) var samples: [MetricsSample] = []
     private(set) var sent: [Probe] = []
@@ -39,7 +37,6 @@ final class ObserverBench {
     func send(_ input: Observer.Input) {
         let output = observer.handle(input, at: cluster.now)
         (deadline, shown) = (output.deadline, output.state ?? shown)
-        if let state = output.state { states.append((cluster.now, state)) }
         events += output.events.map(\.kind)
         samples += output.samples
         sent += output.probes
@@ -49,9 +46,6 @@ final class ObserverBench {
             pending.insert((at, probe, response), at: pending.firstIndex { $0.at > at } ?? pending.count)
         }
     }
-
-    /// Handles the next response or deadline.
-    func step() { _ = step(until: .distantFuture) }
 
     /// Moves the clock, and then on until the observer is idle or another second has passed.
     func run(seconds: Int64) {
