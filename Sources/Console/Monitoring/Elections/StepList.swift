@@ -150,7 +150,7 @@ struct StepList {
             group("follows \(leader)", at, "●", .follower, event.node, .following) {
                 "\(Self.verb($0, "follow")) \(names[leader])"
             }
-        case .membershipChanged(let text): add(at, "·", .dim, text)
+        case .membershipChanged(let text): group("members \(text)", at, "·", .dim, event.node) { _ in text }
         case nil: add(at, "·", .warn, "\(Format.plural(Int64(event.missed), "event")) of \(node) were missed")
         case .firstCommit, .leaderChanged, .roleChanged, .snapshotSent, .snapshotInstalled, .peerFound: break
         }
