@@ -68,9 +68,6 @@ public indirect enum ClusterCommand: Hashable, Sendable {
     case setWorkload(RequestID, settings: WorkloadSettings?)
     /// The canary writer, at the request of a person. (The runtime also starts it around faults and elections of a playground.)
     case setCanary(RequestID, isOn: Bool)
-    /// A guided experiment begins or ends. During one, the canary does not start by itself: its writes would fill the
-    /// logs that the guide explains.
-    case setGuide(isOn: Bool)
 
     /// Follow the log of a node that this console did not start, beginning with its last lines. This replaces a log that is read under the same name. Answers:
     /// `.logs`.
@@ -158,7 +155,7 @@ extension ClusterCommand {
             .readOld, .openWatch, .closeWatch,
             .saveEvents, .scrapeMetrics, .registry, .bookmarks, .record, .readLog, .endLog, .replay, .report,
             .refresh, .lesson, .preview, .keys, .past, .transfer,
-            .clients, .setGuide:
+            .clients:
             nil
         }
     }

@@ -153,10 +153,10 @@ package enum FaultAct: CaseIterable, Hashable, Sendable {
     package var key: Character {
         switch self {
         case .kill: "K"
-        case .stop: "S"
+        case .stop: "E"
         case .pause: "P"
         case .tear: "T"
-        case .cut: "X"
+        case .cut: "O"
         case .groups: "B"
         case .flaky: "F"
         case .disk: "I"

@@ -333,8 +333,14 @@ extension Integration.ShopTests {
         try await awaitOrders(12)
         #expect(try await claims() == before)
         terminal.send("#")
-        try terminal.wait(for: "5 programs make", seconds: 60)
-        #expect(!terminal.screen.text.contains("silent") && !terminal.screen.text.contains("its lease"))
+        try terminal.wait(for: "CALLS/S", seconds: 60)
+        // A program with a trouble has a mark behind its name. This test's own client may have one.
+        let rows: [Substring] = terminal.screen.text.split(separator: "\n")
+        for service in ["mailer", "checkout", "catalog", "scheduler-1", "scheduler-2"] {
+            let row: Substring = try #require(
+                rows.first { $0.dropFirst(2).hasPrefix(service + " ") && $0.contains("   n") })
+            #expect(!row.contains("!"), "\(terminal.screen.text)")
+        }
         await client.close()
         terminal.signal(SIGTERM)
         try console.expectEnd(status: 143)

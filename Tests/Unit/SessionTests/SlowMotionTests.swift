@@ -157,7 +157,7 @@ import Testing
             let events = session.raft.filter { $0.atMicroseconds > killed }
             let won = try #require(events.first { $0.term > term && $0.kind == .roleChanged(.leader) })
             #expect(session.times.wasSlowed(from: Moment(microseconds: killed), to: won.at))
-            // A timer of 600 ms, less one heartbeat and its way, and then four ways of 30 ms.
+            // A timer of 600 ms, less one heartbeat and its way, and then four ways of 2 ms.
             #expect(session.times.nodeTime(from: Moment(microseconds: killed), to: won.at) > .microseconds(500_000))
             #expect(!events.contains { $0.kind == .leaderConnectionLost(leader: old) })
 
@@ -167,6 +167,7 @@ import Testing
             _ = try await client.put([1], [2], options: CallOptions(timeout: .seconds(90)))
             await client.close()
             let end = Moment(microseconds: Clock.nowMicroseconds())
+            try await session.wait("the reports of the pace") { session.time.at >= end }
             #expect(session.times.nodeTime(from: Moment(microseconds: start), to: end) >= .microseconds(60_000))
 
             try await session.wait("its frames") { survivors.allSatisfy { session[$0]?.leader == won.node } }
@@ -181,18 +182,6 @@ import Testing
                 session.canary.contains { $0.dueMicroseconds > ended && $0.outcome == .acknowledged }
                     && session.cluster.checks?.list.contains { $0.topic == .reads && $0.state == .holds } == true
             }
-        }
-    }
-
-    @Test func aFaultStartsNoCanaryDuringAGuide() async throws {
-        try await PlaygroundSession.run { session in
-            let canary = session.runner.traffic.canary
-            session.runner.perform(.setGuide(isOn: true))
-            try await session.add(.kill(session.followers[0]))
-            #expect(!canary.isRunning)
-            session.runner.perform(.setGuide(isOn: false))
-            try await session.perform { .healAllFaults($0) }
-            try await session.wait("the canary's writes") { !session.canary.isEmpty }
         }
     }
 

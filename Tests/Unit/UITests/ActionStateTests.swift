@@ -33,13 +33,14 @@ import Testing
     /// The key is the judge: a phrase must do what the key does, or nothing.
     @Test(arguments: names) func eachPhraseLeadsToItsStateFromEachState(name: String) throws {
         let entry = try #require(Catalogue.entries.first { $0.name == name })
+        let keys = entry.keys + Catalogue.entries.filter { $0.verb == entry.verb.nodeAct }.flatMap(\.keys)
         let sessions = Self.sessions(for: entry)
         for state in entry.states {
             let held = sessions.map { state.holds(ActionScope($0.model)) }
             #expect(entry.isCycle || held.contains(true) && held.contains(false), "\(state.fact): \(held)")
             for (start, holds) in zip(sessions, held) {
                 var pressed = start
-                pressed.act(.key(entry.keys[0]))
+                pressed.act(.key(keys[0]))
                 for phrase in state.phrases {
                     var typed = start
                     Self.run(phrase, in: &typed)

@@ -53,6 +53,7 @@ import Testing
             #expect(session.model.contexts == stack)
             let names = session.model.localItems.map(\.completion)
             for entry in Catalogue.entries(in: stack) where entry.context != .everywhere {
+                if entry.isOnlyTyped { continue }
                 #expect(names.contains(entry.name), "\(entry.name) is not in the menu of \(stack)")
             }
         }
@@ -121,6 +122,8 @@ import Testing
         var session = Scene.play(.electionsReplaced, Size(columns: 120, rows: 36))
         session.tell(.scenarios([ScenarioSummary(name: "split-vote", title: "A split vote", description: "")]))
         session.type("1:split vote\n")
-        #expect(session.model.screen == .elections && session.screen.contains("Split vote:"), "\(session.screen)")
+        #expect(session.screen.contains("Start the lesson?"), "\(session.screen)")
+        session.type("y")
+        #expect(session.commands.last == .lesson(.open("11-experiments")))
     }
 }

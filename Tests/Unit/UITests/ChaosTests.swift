@@ -34,7 +34,7 @@ import Testing
     @Test func keysOfTheOverviewMeanTheSameHere() {
         var session = Self.open()
         session.press(KeyPress("j"))
-        session.press(KeyPress("K"), KeyPress("P"), KeyPress("X"), KeyPress("S"))
+        session.press(KeyPress("K"), KeyPress("P"), KeyPress("X"), KeyPress("E"))
         #expect(Self.added(session).map(\.fault) == [.kill(ids[1]), .pause(ids[1]), .isolate(ids[1]), .stop(ids[1])])
         session.press(KeyPress("R"), KeyPress("L"), KeyPress("W"))
         #expect({ if case .restartNode(_, ids[1])? = session.commands.dropLast(2).last { true } else { false } }())
@@ -47,10 +47,10 @@ import Testing
         // n1 → n2: the diagonal is passed over.
         session.press(KeyPress("l"))
         #expect(session.screen.contains("target n1 → n2"))
-        session.press(KeyPress("X"))
+        session.press(KeyPress("O"))
         #expect(Self.added(session).map(\.fault) == [.cut(from: ids[0], to: ids[1])])
         Self.isOn(&session, .cut(from: ids[0], to: ids[1]))
-        session.press(KeyPress("X"))
+        session.press(KeyPress("O"))
         #expect({ if case .healFault(_, .cut(ids[0], ids[1]))? = session.commands.last { true } else { false } }())
         session.press(KeyPress("h"))
         #expect(session.screen.contains("target n1") && !session.screen.contains("target n1 →"))
@@ -258,7 +258,7 @@ import Testing
     func oneTabLeadsToTheScenarios(size: Size) {
         var session = Self.open()
         session.act(.resized(size))
-        session.type(session.model.isSmall ? "19\tRy" : "19\tR")
+        session.type(session.model.isSmall ? "19\t\n\ny" : "19\t\n\n")
         #expect({ if case .runScenario(_, "split-vote")? = session.commands.last { true } else { false } }())
     }
 
@@ -267,11 +267,10 @@ import Testing
         session.press(.tab)
         session.press(.enter)
         #expect(session.screen.contains("Two candidates."))
-        session.press(.escape)
-        session.press(KeyPress("R"))
+        session.press(.enter)
         #expect({ if case .runScenario(_, "split-vote")? = session.commands.last { true } else { false } }())
         session.tell(.scenario(ScenarioProgress(name: "split-vote", title: "Split vote", step: 2, steps: 5, caption: "Both stand at once", waitingFor: "waits for a leader (0.4 s)")))
-        session.press(KeyPress("R"))
+        session.type("\n\n")
         #expect(session.screen.contains("split-vote runs: D stops it") && session.screen.contains("▸ 2/5 Both stand at once"))
         session.wait(9_000)
         for view in "1234590" {

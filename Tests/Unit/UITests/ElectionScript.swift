@@ -221,7 +221,6 @@ struct ElectionScript {
     /// Tells a session everything, each thing at its time. The session begins with it.
     func play(to session: inout Session, until end: Int64 = .max) {
         session.model = Model(size: session.model.size, now: start, cluster: first, glyphs: session.model.glyphs)
-        session.keepFirstNodeSelected()
         for (at, event) in sorted where at <= end {
             let due = moment(at)
             if due > session.model.now { session.advance(to: due) }

@@ -51,16 +51,33 @@ import Testing
 
     @Test(arguments: [3, 5]) func theWholeStoryFitsTheSmallestFullWindow(nodes: Int) {
         var session = Self.failover(nodes: nodes)
-        let screen = session.screen
-        for text in [
-            "n3 took over from n1. No writes for 1,092 ms.", "You killed n1, the leader", "its timer runs out",
-            "n3 asks for pre-votes; n2", "n3 asks for votes; n2", "n3 leads term 12", "+1,092 ms  ✓  n3 commits",
-            "5 programs", "worst: catalog",
-        ] { #expect(screen.contains(text), "\(text)\n\(screen)") }
         let layout = session.model.electionsScreen.layout
-        session.press(KeyPress(.down), KeyPress(.down))
+        let first = session.screen
+        for text in ["n3 took over from n1. No writes for 1,092 ms.", "killed", "♛ n3", "n3 asks for votes; n2"]
+        {
+            #expect(first.contains(text), "\(text)\n\(first)")
+        }
+        #expect(first.contains("n3 leads term 12") && (nodes == 5 || first.contains("worst: catalog")), "\(first)")
+        session.press(KeyPress(.tab), KeyPress(.tab), KeyPress(.down), KeyPress(.down))
         #expect(session.model.panel == .steps && session.screen.contains("▸ +1,040 ms"), "\(session.screen)")
-        #expect(session.model.electionsScreen.layout == layout && session.screen.contains("n3 took over from n1."))
+        #expect(session.model.electionsScreen.layout == layout && session.screen.contains("its timer runs out"))
+    }
+
+    @Test(arguments: [3, 4, 5]) func everyNodeHasItsLaneInTheSmallestFullWindow(nodes: Int) {
+        var session = Self.failover(nodes: nodes)
+        session.press(.tab)
+        for node in 1...nodes { #expect(session.screen.contains("┃ n\(node)   "), "\(session.screen)") }
+    }
+
+    @Test func theLastStepIsTheFateOfAWaitingWrite() {
+        let screen = Self.failover(nodes: 3).screen
+        #expect(screen.contains("'s put waited 1,100 ms, and is now committed"), "\(screen)")
+    }
+
+    @Test func theDiagramShowsTheElectionThatTheLanesShow() {
+        var session = ElectionsTests.session(ElectionScript.minute(start: Self.start))
+        session.type("4((")
+        #expect(session.screen.contains("of election 2") && session.screen.contains("♛ n3 ━"), "\(session.screen)")
     }
 
     @Test(arguments: GoldenTests.sizes) func tabOnlyMovesTheFocus(size: Size) {
@@ -81,15 +98,16 @@ import Testing
         }
     }
 
-    @Test func aReplayShowsTheCloseUpUntilEscape() {
-        var session = Session(Self.small)
+    @Test(arguments: GoldenTests.sizes) func oneLayoutServesThePresentSlowMotionAndAReplay(size: Size) {
+        var session = Session(size)
         FrameScript.show(until: FrameScript.replaced, in: &session)
+        let layout = session.model.electionsScreen.layout
         session.tell(.time(ClusterTime(mode: .normal, atMicroseconds: session.model.now.microseconds)))
-        #expect(!session.screen.contains("Messages"))
+        #expect(session.model.electionsScreen.layout == layout && !session.screen.contains("of election"))
         session.type("pp")
-        #expect(session.screen.contains("Messages") && session.screen.contains("TIMER"), "\(session.screen)")
+        #expect(session.model.electionsScreen.layout == layout && session.screen.contains("at +0 ms of election"))
         session.press(.escape)
-        #expect(!session.screen.contains("Messages") && session.model.panel == .steps)
+        #expect(!session.screen.contains("of election"), "\(session.screen)")
     }
 
     @Test func aSlowedElectionHasOnlyTheTimeOfTheNodes() {
@@ -154,7 +172,7 @@ import Testing
         #expect(session.model.clientTroubles.isEmpty)
     }
 
-    @Test(arguments: [true, false]) func aLeaseLostToSlowMotionStaysOutOfTheHeadline(isSlowed: Bool) {
+    @Test(arguments: [true, false]) func aLeaseLastsByTheNodesClocks(isSlowed: Bool) {
         var session = Session(Self.small)
         session.tell(.cluster(session.model.cluster))
         let nodes = ScriptedCluster(at: session.model.now.microseconds)
@@ -167,22 +185,13 @@ import Testing
             session.tell(.time(ClusterTime(mode: mode, atMicroseconds: session.model.now.microseconds)))
             session.tell(.cluster(session.model.cluster))
         }
-        #expect(session.model.clientTroubles.map(\.kind) == [.lostLease])
+        #expect(session.model.clientTroubles.map(\.kind) == (isSlowed ? [] : [.lostLease]))
         #expect(session.screen.contains("mailer has not renewed") != isSlowed, "\(session.screen)")
-    }
-
-    @Test func theSessionKnowsWhenAGuideIsOnTheScreen() {
-        var session = Session(Self.small)
-        FrameScript.show(until: 950, in: &session)
-        session.type("ee14")
-        session.press(.escape)
-        let states = session.commands.compactMap { if case .setGuide(let isOn) = $0 { isOn } else { nil } }
-        #expect(states == [true, false, true, false])
     }
 
     @Test(arguments: [
         ("1", ClusterTime.Mode.held, false, [TimeCommand.normal]), ("4", .slow, true, [.normal]),
-        ("9", .held, true, [.normal]), ("4e", .slow, true, []), ("4e", .held, true, [.slow]),
+        ("9", .held, true, [.normal]),
     ])
     func healingReleasesTheTime(keys: String, mode: ClusterTime.Mode, hasFault: Bool, expected: [TimeCommand]) {
         var session = Session(Self.small)

@@ -343,10 +343,6 @@ import Testing
         session.press(KeyPress(" "))
         #expect(session.model.electionsScreen.state.right == nil && session.model.electionsScreen.state.selection == nil && session.model.electionsScreen.state.step == nil)
         #expect(session.model.electionsScreen.state.zoom == ElectionsState.liveZoom)
-        session.press(KeyPress("("), KeyPress("b"), KeyPress("("), KeyPress("c"))
-        #expect(session.model.electionsScreen.state.compared == 3 && session.screen.contains("Elections 2 and 3 from the loss of the leader"))
-        session.press(.escape)
-        #expect(session.model.electionsScreen.state.compared == nil)
         session.press(KeyPress("o"))
         #expect(session.screen.contains("~/elections-"))
         session.press(.enter)
@@ -360,6 +356,7 @@ import Testing
 
     @Test func capitalsActOnWhoeverLeads() {
         var session = Session(Size(columns: 120, rows: 36))
+        session.model.console.hasChosenMember = false
         session.tell(.cluster(session.model.cluster))
         session.press(KeyPress("4"), KeyPress("K"))
         #expect(session.commands.contains { if case .addFault(_, .kill(ElectionScript.ids[2]), nil) = $0 { true } else { false } })
@@ -373,7 +370,7 @@ import Testing
         attached.press(KeyPress("4"), KeyPress("K"))
         #expect(attached.screen.contains("only nodes that this console started can be stopped or isolated"))
         attached.press(KeyPress("C"))
-        #expect(attached.screen.contains("Start the canary here?"))
+        #expect(attached.screen.contains("Start the test writes here?"))
         attached.press(KeyPress("y"))
         #expect(attached.commands.contains { if case .setCanary(_, isOn: true) = $0 { true } else { false } })
     }
@@ -386,6 +383,7 @@ import Testing
             var layout: ElectionsLayout { session.model.electionsScreen.layout }
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout[.elections].column + 10, row: layout[.elections].row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 2)
+            while session.model.panel != .steps { session.press(.tab) }
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: layout[.steps].column + 10, row: layout[.steps].row + 2))))
             #expect(session.model.electionsScreen.state.step == 1)
             let plot = session.model.electionsScreen.timelinePlot
@@ -394,7 +392,7 @@ import Testing
             let kill = plot.column + lostAt.since(axis.start).count(of: axis.perColumn)
             session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: kill, row: plot.row))))
             #expect(session.model.electionsScreen.state.step == 0)
-            session.press(KeyPress(.tab), KeyPress(.tab))
+            while session.model.panel != .elections { session.press(.tab) }
             session.act(.mouse(MouseEvent(kind: .wheelDown, position: Position(column: layout[.elections].column + 10, row: layout[.elections].row + 3))))
             #expect(session.model.electionsScreen.shown?.number == 1)
         }

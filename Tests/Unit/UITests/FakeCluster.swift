@@ -188,7 +188,6 @@ struct FakeCluster {
             }
             return [.bookmarks(bookmarks.sorted())]
         case .members(let command): return isBusy ? [] : done(command.request)
-        case .setGuide: return []
         case .scrapeMetrics, .tryAccess, .cancelSearch, .closeWatch, .refresh, .replay: return []
         }
     }
@@ -235,8 +234,8 @@ struct Session {
         }
     }
 
-    /// Tests name nodes by their distance from the first one. `OverviewTests` covers the selection of the leader.
-    mutating func keepFirstNodeSelected() { model.screens[OverviewScreen.self].hasSelectedLeader = true }
+    /// Tests name nodes by their distance from the first one. `NodeTargetTests` covers the keys without a choice.
+    mutating func keepFirstNodeSelected() { model.console.hasChosenMember = true }
 
     mutating func tell(_ event: DataEvent) { act(.data(event)) }
 

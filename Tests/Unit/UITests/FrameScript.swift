@@ -2,7 +2,8 @@ import Base
 @testable import QuarterdeckModel
 @testable import QuarterdeckWidgets
 
-/// The reports of three nodes in slow motion. Times are wall milliseconds since the start.
+/// The reports of three nodes in slow motion, at the even pace of 1.1.0's recordings.
+/// Times are wall milliseconds since the start.
 struct FrameScript {
     private(set) var script: ElectionScript
     private var frames: [Int: NodeFrame] = [:]
@@ -41,7 +42,7 @@ struct FrameScript {
         for message in flights {
             lastFlight += 1
             time.flights.append(
-                .init(id: lastFlight, message: message, leftMicroseconds: ClusterTime.travelMicroseconds))
+                .init(id: lastFlight, message: message, leftMicroseconds: 50_000))
         }
         script.add(at * 1_000, .time(time))
     }

@@ -50,13 +50,13 @@ import Testing
         check(states.map { RoleLanes.text($0).label }, on: .overview)
         check(["quorum", "commit", "applied", "term 12", "t12", "rev", "RW", "ASK", "RO", "REPLAY", "2 faults", "NOSPACE", "CORRUPT", "probe", "snapshot"], on: .overview)
         check(
-            ["heartbeats", "canary", "term", "1 column", "no writes", "lost writes", "votes"]
+            ["heartbeats", "test writes", "term", "1 column", "no writes", "lost writes", "votes"]
                 + Election.Phase.allCases.map(\.title), on: .elections)
         check(LatencySuspect.Kind.allCases.map(\.rawValue), on: .latency)
         check(LatencySource.allCases.map { $0.title.lowercased() }, on: .latency)
         check(["p50", "baseline", "own reads", "queue", "failed"], on: .latency)
         check(["rev", "v3", "lease", "created", "◷ 27s", "Δ12s", "compacted"], on: .keys)
-        check(["canary", "workload", "linearizable", "serializable", "learner", "heartbeat", "alarm", "quota", "endpoint", "defragment"], on: .chaos)
+        check(["test writes", "workload", "linearizable", "serializable", "learner", "heartbeat", "alarm", "quota", "endpoint", "defragment"], on: .chaos)
         check(LogLine.Level.allCases.map(\.label), on: .log)
     }
 
@@ -121,7 +121,7 @@ import Testing
         #expect(Self.says(session, "More than half of the voting members: 2 of 3, 3 of 5."))
         #expect(!GlossaryTests.words(Scene.play(.keys, Size(columns: 80, rows: 24))).contains("quorum"))
         let elections = GlossaryTests.words(Scene.play(.elections, Size(columns: 120, rows: 36)))
-        for word in ["canary", "no writes", "pre-vote"] { #expect(elections.contains(word), "\(word)") }
+        for word in ["test writes", "no writes", "pre-vote"] { #expect(elections.contains(word), "\(word)") }
     }
 
     @Test func aSearchFindsWordsFromEverywhereAndEnterShowsThemInFull() {

@@ -294,7 +294,7 @@ import Testing
         session.tell(.scenarios([scenario("b"), scenario("c"), scenario("d")]))
         session.press(KeyPress(.tab), KeyPress("j"))
         session.tell(.scenarios([scenario("a"), scenario("b"), scenario("c"), scenario("d")]))
-        session.press(KeyPress("R"))
+        session.type("\n\n")
         #expect({ if case .runScenario(_, "c")? = session.commands.last { true } else { false } }(), "\(session.commands.suffix(1))")
     }
 

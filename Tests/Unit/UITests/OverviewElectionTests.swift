@@ -80,7 +80,7 @@ import Testing
             if tick.isMultiple(of: 10) { seen.append(session.screen) }
             session.act(.animate)
         }
-        let moments = ["runs out first", "vote?", "refused", "my vote", "♛ n2 ━"].map { text in
+        let moments = ["is the shortest", "vote?", "refused", "my vote", "♛ n2 ━"].map { text in
             seen.firstIndex { $0.split(separator: "Terms")[0].contains(text) } ?? -1
         }
         #expect(moments[0] >= 0 && moments == moments.sorted(), "\(moments)")

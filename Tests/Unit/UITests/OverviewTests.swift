@@ -11,7 +11,7 @@ import Testing
 @Suite struct OverviewTests {
     private static func open(_ size: Size = Size(columns: 80, rows: 24), kind: ClusterState.Kind) -> Session {
         var session = Session(size, kind: kind)
-        session.model.screens[OverviewScreen.self].hasSelectedLeader = false
+        session.model.console.hasChosenMember = false
         session.tell(.cluster(session.model.cluster))
         session.wait()
         return session

@@ -23,7 +23,7 @@ import Testing
     @Test func timersRunByTheNodesClocks() {
         let session = Self.session(until: FrameScript.stranded)
         // 100 ms at normal speed and 3 s in slow motion have passed of 1,201 ms.
-        #expect(session.screen.contains("The timer of n1 runs out first, in 800 ms."), "\(session.screen)")
+        #expect(session.screen.contains("The timers run, and that of n1 is the shortest: 800 ms."), "\(session.screen)")
         #expect(session.model.nextDeadline == session.model.now.later(by: .milliseconds(50)))
     }
 
@@ -33,7 +33,7 @@ import Testing
         let timers = session.model.electionsScreen.picture.nodes.map(\.timer)
         session.wait(60_000)
         #expect(session.model.electionsScreen.picture.nodes.map(\.timer) == timers)
-        #expect(session.model.electionsScreen.due == session.model.now.later(by: .milliseconds(500)))
+        #expect(session.model.electionsScreen.due == session.model.now.later(by: .milliseconds(250)))
         #expect(!session.model.isAnimated)
     }
 
@@ -41,9 +41,9 @@ import Testing
         var session = Session()
         let script = FrameScript.story(start: session.model.now)
         script.play(to: &session, until: FrameScript.stranded * 1_000)
-        session.press(KeyPress("4"), KeyPress(.down), KeyPress(.down), KeyPress(.enter))
+        session.press(KeyPress("4"), KeyPress(.enter))
         for text in [
-            "n3 is isolated. Its entries 412 and 413 are on no other node", "›[4] [4]", "/orders/8812",
+            "n3 is isolated. Its entries 412 and 413 are on no other node", "■■□□ 413", "/orders/8812",
             "orders-api", "Stored on n3: 1 of 3 nodes.", "Not committed yet",
         ] { #expect(session.screen.contains(text), "\(text)\n\(session.screen)") }
         func play(from start: Int64, to end: Int64) {
@@ -54,6 +54,7 @@ import Testing
         }
         play(from: FrameScript.stranded, to: FrameScript.elected)
         #expect(session.screen.contains("will be replaced."), "\(session.screen)")
+        #expect(session.screen.contains("■■xx 413") && session.screen.contains("x not in the leader's log"))
         play(from: FrameScript.elected, to: FrameScript.replaced)
         #expect(session.screen.contains("It was never committed."), "\(session.screen)")
         #expect(session.screen.contains("n3 lost its entries 412 and 413 (put /orders/8812, …)"), "\(session.screen)")
@@ -77,13 +78,15 @@ import Testing
         session.advance(to: Moment(microseconds: nodes.now))
         session.tell(.cluster(cluster))
         session.tell(ClientScript.news(of: nodes))
-        #expect(session.screen.contains("A call of billing has waited 9 s. Give it all three"), "\(session.screen)")
+        #expect(session.screen.contains("A call of billing has waited 6 s. Give it all three"), "\(session.screen)")
     }
 
     @Test func aSplitVoteHasItsTable() {
-        let split = Self.session(until: FrameScript.split, Size(columns: 80, rows: 24))
-        #expect(split.screen.contains("Split vote in term 5") && split.screen.contains("[Votes]"))
-        let ballots = Self.session(until: FrameScript.elected).model.electionsScreen.state.ballots
+        var split = Self.session(until: FrameScript.split, Size(columns: 80, rows: 24))
+        #expect(split.screen.contains("Split vote in term 5") && split.screen.contains("term 5, voted n2"))
+        split.press(KeyPress(.tab), KeyPress(.tab), KeyPress(.tab))
+        #expect(split.screen.contains("[Votes]") && split.screen.contains("split vote"), "\(split.screen)")
+        let ballots = Self.session(until: FrameScript.elected).model.electionsScreen.state.scene.ballots
         #expect(ballots.map(\.outcome) == [.split, .won(FrameScript.id(2))])
     }
 
@@ -97,7 +100,8 @@ import Testing
         let screen = session.model.electionsScreen
         #expect(
             screen.picture.nodes.map(\.term) == [6, 6, 4] && screen.picture.nodes.map(\.lastIndex) == [411, 411, 413])
-        #expect(session.screen.contains("you have my vote in term 6"), "\(session.screen)")
+        #expect(
+            session.screen.contains("my vote") && session.screen.contains("term 6, voted for n2"), "\(session.screen)")
     }
 
     @Test func aReplayVisitsEveryStepWithoutAClock() throws {
@@ -111,13 +115,17 @@ import Testing
             session.act(.animate)
         }
         let election = try #require(session.model.electionsScreen.shown)
-        #expect(!session.model.isAnimated && moments == moments.sorted() && steps.count == election.summary.count)
+        #expect(
+            !session.model.isAnimated && moments == moments.sorted()
+                && steps.count == Set(election.summary.map(\.at)).count)
     }
 
     @Test func keysActOnTheSelectedNodeAndMessage() {
         var session = Self.session(until: FrameScript.asking)
-        session.press(KeyPress(.down), KeyPress("T"), KeyPress("O"), KeyPress("E"), KeyPress("S"), KeyPress("F"))
-        session.press(KeyPress("A"), KeyPress(.tab), KeyPress(.down), KeyPress("D"))
+        session.press(KeyPress(.up), KeyPress("T"), KeyPress("K"), KeyPress("E"), KeyPress("S"), KeyPress("F"))
+        session.press(KeyPress("A"))
+        while session.model.panel != .messages { session.press(.tab) }
+        session.press(KeyPress(.down), KeyPress("D"))
         let n2 = FrameScript.id(2)
         #expect(Self.timeCommands(session) == [.fireTimer(n2), .normal, .hold, .step, .drop(2)])
         #expect(session.commands.contains { if case .addFault(_, .kill(n2), nil) = $0 { true } else { false } })
@@ -128,11 +136,11 @@ import Testing
         var session = Scene.play(.electionsPolled, Size(columns: 120, rows: 36))
         session.press(.escape)
         session.press(KeyPress("4"), KeyPress("S"))
-        #expect(session.screen.contains("but no votes, timers or entries") && !session.screen.contains("TIMER"))
+        #expect(session.screen.contains("■ committed") && !session.screen.contains("timer"), "\(session.screen)")
         #expect(
             session.screen.contains("this needs a playground whose nodes run inside the console")
                 && Self.timeCommands(session).isEmpty)
-        #expect(Scene.play(.replay, Size(columns: 120, rows: 36)).screen.contains("This recording has no logs"))
+        #expect(!Scene.play(.replay, Size(columns: 120, rows: 36)).screen.contains("□"))
     }
 
     @Test func everyViewWarnsOfSlowMotionAndFiguresAreMarked() {
@@ -142,7 +150,7 @@ import Testing
         #expect(session.model.electionsScreen.exported.contains("\"slowMotion\": true"))
         for key in "1234567890" {
             session.press(KeyPress(key))
-            #expect(session.grid.text(row: 0).contains("your programs run in real time"), "\(session.screen)")
+            #expect(session.grid.text(row: 0).contains("SLOW MOTION 1/10"), "\(session.screen)")
         }
         session.tell(.time(ClusterTime(mode: .normal, atMicroseconds: session.model.now.microseconds)))
         #expect(!session.grid.text(row: 0).lowercased().contains("slow"))
@@ -158,36 +166,70 @@ import Testing
         #expect(session.model.verdict.members[0].state == .starting)
     }
 
-    @Test func theGuideFindsTheShortLogBeforeTheFollowersKnowTheCommit() {
-        var session = Session()
-        var story = FrameScript(start: session.model.now)
-        story.turn(1_000, 2, timer: 1_500) { ($0.lastIndex, $0.durable) = (412, 412) }
-        story.time(1_100, .held)
-        var script = story.script
-        script.fault(1_200_000, .kill(FrameScript.id(3)))
-        script.cluster(1_200_000) { [start = session.model.now] in
-            $0.members[2].presence = .down(since: start.later(by: .milliseconds(1_200)), reason: "killed")
-        }
-        script.play(to: &session, until: 1_300_000)
-        session.type("4ee")
-        #expect(session.screen.contains("fires the timer of n1, whose log is short"), "\(session.screen)")
+    @Test func aPartitionStaysDrawnInSlowMotion() {
+        var session = Session(Size(columns: 120, rows: 36))
+        var cluster = Sample.cluster(now: session.model.now, nodes: 5)
+        let check = { Check($0, .unchecked, [], ClusterChecks.slowMotionReason, at: session.model.now) }
+        cluster.checks = ClusterChecks(at: session.model.now, list: Check.Topic.allCases.map(check))
+        let ids = cluster.members.map(\.id)
+        for place in 0...1 { (cluster.members[place].hearsLeader, cluster.members[place].term) = (false, 1) }
+        session.tell(.cluster(cluster))
+        let split = Fault.partition([Array(ids[...1]), Array(ids[2...])])
+        session.tell(.faults([ActiveFault(id: 1, fault: split, since: session.model.now)]))
+        #expect(session.model.verdict.members.prefix(2).map(\.state) == [.cutOff, .cutOff])
+        session.press(KeyPress("4"))
+        #expect(session.screen.contains("minority") && session.screen.contains("✕ cut"), "\(session.screen)")
     }
 
-    @Test func theGuideToAShortLogFirstBringsANodeIntoTheTerm() {
-        var session = Self.session(until: 950)
-        var frame = session.model.electionsScreen.picture.nodes[0].frame!
-        (frame.term, frame.lastIndex) = (3, 407)
-        session.tell(.frames([frame]))
-        session.tell(.faults([ActiveFault(id: 1, fault: .kill(frame.node), since: session.model.now)]))
-        session.press(KeyPress("e"), KeyPress("e"))
-        #expect(session.screen.contains("R starts n1 again, which has missed an election."), "\(session.screen)")
+    @Test func aWriteAtRestTravelsAndIsCommitted() {
+        var session = Session()
+        var story = FrameScript(start: session.model.now)
+        for at in stride(from: Int64(1_000), through: 12_000, by: 1_000) {
+            for node in 1...3 {
+                story.turn(at, node, timer: node == 3 ? nil : 1_500) {
+                    if at == 6_000 { ($0.lastIndex, $0.durable, $0.commit) = (412, 412, 412) }
+                }
+            }
+        }
+        story.script.play(to: &session, until: 5_500_000)
+        session.press(KeyPress("4"))
+        var events = story.script.sorted.drop { $0.at <= 5_500_000 }
+        var seen: [String] = []
+        for at in stride(from: Int64(5_500_000), to: 12_000_000, by: 125_000) {
+            session.advance(to: story.script.moment(at))
+            while events.first?.at ?? .max <= at { session.tell(events.removeFirst().event) }
+            let logs = session.screen.matches(of: #/[■□] +41[12]/#).map { $0.output.filter { $0 != " " } }
+            let state = (logs.sorted() + ["new entry", "stored"].filter { session.screen.contains($0) }).joined(
+                separator: " ")
+            if state != seen.last { seen.append(state) }
+        }
+        #expect(
+            seen == ["■411 ■411 ■411", "■411 ■411 □412 new entry", "□412 □412 □412 stored", "■412 ■412 ■412"])
+    }
+
+    @Test func aReplayIsSlowWhileVotesTravelAndSaysSo() throws {
+        var session = Self.session(until: FrameScript.replaced)
+        session.press(KeyPress("p"))
+        var ticks = (travelling: 0, all: 0)
+        var paces: Set<Substring> = []
+        while session.model.isAnimated, ticks.all < 2_000 {
+            let traffic = session.model.electionsScreen.state.scene.traffic
+            if traffic.contains(where: { $0.isOnTheWay && $0.message.term == 6 }) { ticks.travelling += 1 }
+            if ticks.all % 10 == 0 { paces.insert(try #require(session.screen.firstMatch(of: #/REPLAY \S+/#)).output) }
+            ticks.all += 1
+            session.act(.animate)
+        }
+        // A request and its response take 1.4 s each.
+        #expect((56...62).contains(ticks.travelling) && paces.count >= 3, "\(ticks) \(paces)")
+        #expect(!session.screen.contains("REPLAY"))
     }
 
     @Test func aSilentNodeIsOld() {
         var session = Self.session(until: 950)
         session.wait(5_000)
         let nodes = session.model.electionsScreen.picture.nodes
-        #expect(nodes.allSatisfy { $0.isOld && $0.timer == nil } && session.screen.contains("last report 5 s ago"))
+        #expect(
+            nodes.allSatisfy { $0.isOld && $0.timer == nil } && !session.screen.contains("━━─"), "\(session.screen)")
     }
 
     @Test func aRefusedCandidateIsExplained() {
@@ -200,19 +242,6 @@ import Testing
         story.script.play(to: &session, until: 960_000)
         session.press(KeyPress("4"))
         #expect(session.screen.contains("n2 refused to vote for n1, whose log is too short: it ends at 409, not 411."))
-    }
-
-    @Test func theGuideFollowsThePicture() {
-        var session = Self.session(until: 950)
-        session.press(KeyPress("e"))
-        #expect(session.screen.contains("Split vote: F holds"))
-        let now = session.model.now
-        session.tell(.time(ClusterTime(mode: .held, atMicroseconds: now.microseconds)))
-        #expect(session.screen.contains("K kills the leader."))
-        session.press(KeyPress(.down))
-        session.tell(.faults([ActiveFault(id: 1, fault: .kill(FrameScript.id(3)), since: now)]))
-        #expect(session.screen.contains("T fires the timer of n1.") && session.model.selectedMember?.name == "n1")
-        #expect(session.commands.allSatisfy { $0.change == nil })
     }
 
     @Test func framesAreBoundedAndElectionsKeepTheirs() throws {
@@ -234,6 +263,7 @@ import Testing
     @Test func logsThatDifferWidelyKeepTheirEndsInSight() {
         var picture = Self.session(until: FrameScript.stranded).model.electionsScreen.picture
         picture.nodes[0].frame?.lastIndex = 90_000
+        picture.nodes[0].lastIndex = 90_000
         let window = LogWindow(picture, open: nil, width: 28)
         #expect(Set(window.indexes).isSuperset(of: [411, 412, 413, 90_000]) && window.title.cellWidth <= 28)
         #expect(window.title.contains("╎"))
@@ -243,16 +273,13 @@ import Testing
         let sizes = [(80, 24), (80, 36), (100, 30), (110, 24), (120, 36), (160, 50), (200, 60), (260, 90)]
         for (columns, rows) in sizes {
             let body = ScreenLayout(Size(columns: columns, rows: rows)).body
-            for kind in ElectionsLayout.Kind.allCases {
-                for nodes in [0, 1, 3, 5, 7, 9] {
-                    let layout = ElectionsLayout(body: body, kind, nodes: nodes)
-                    let places = Set(ElectionsScreen.panels.map { layout[$0] }.filter { !$0.isEmpty })
-                    let note: Comment = "\(columns)x\(rows) \(kind) \(nodes) nodes"
-                    #expect(places.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * body.rows, note)
-                    #expect(places.allSatisfy { $0.rows >= 4 && $0.columns >= 30 }, note)
-                    let needed: [Panel] = kind == .story ? [.timeline, .cost, .elections] : [.messages, .votes]
-                    #expect((needed + [.nodes, .steps]).allSatisfy { !layout[$0].isEmpty }, note)
-                }
+            for nodes in [0, 1, 2, 3, 4, 5, 7, 9] {
+                let layout = ElectionsLayout(body: body, nodes: nodes)
+                let places = Set(ElectionsScreen.panels.map { layout[$0] })
+                let note: Comment = "\(columns)x\(rows) \(nodes) nodes"
+                #expect(places.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * body.rows, note)
+                #expect(places.allSatisfy { $0.rows >= 4 && $0.columns >= 30 }, note)
+                #expect((layout.boxHeight != nil) == (nodes <= 5), note)
             }
         }
     }

@@ -60,11 +60,11 @@ import Testing
         var session = Session(Size(columns: 120, rows: 36))
         Sample.chaos(&session)
         session.press(KeyPress("9"))
-        #expect(session.screen.contains("Tab, then R runs"))
+        #expect(session.screen.contains("Tab, then ↵ opens"))
         session.press(.tab)
         #expect(!session.screen.contains("Tab, then"))
         #expect(session.model.workload.isOn)
-        session.press(KeyPress("R"))
+        session.type("\n\n")
         let sent = session.commands.suffix(2).map { command -> String in
             switch command {
             case .setWorkload(_, nil): "workload off"

@@ -54,10 +54,4 @@ import Testing
         canvas.lane(lane, axis, 0, until: Moment(microseconds: 10))
         #expect(canvas.grid.lines == ["──♛━≠≠≠━━━"])
     }
-
-    @Test(arguments: [("y", 0), ("r", 1)]) func restartAsksWhileAnotherNodeIsDown(answer: String, node: Int) {
-        var session = Scene.play(.overview, Size(columns: 120, rows: 36))
-        session.type("jR" + answer)
-        #expect(session.commands.contains { if case .restartNode(_, Sample.id(node)) = $0 { true } else { false } })
-    }
 }

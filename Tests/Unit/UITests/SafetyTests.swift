@@ -105,7 +105,7 @@ import Testing
         }
         for entry in Catalogue.entries {
             var session = base
-            session.act(.key(entry.keys[0]))
+            if let key = entry.keys.first { session.act(.key(key)) }
             session.type("y")
             session.press(KeyPress(.enter), KeyPress(.escape), KeyPress(.escape), KeyPress(":"))
             session.act(.paste(entry.name))

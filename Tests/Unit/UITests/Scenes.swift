@@ -7,7 +7,7 @@ import Base
 /// Situations worth a picture. The same ones are recorded at several sizes.
 enum Scene: String, CaseIterable {
     case first, overview, attached, node, keys, search, edit, conflict, delete, watch, help, helpKeys, palette, quit, lost
-    case electionsEmpty, elections, electionsLive, electionsSteps, electionsCompare, electionsPolled, replay
+    case electionsEmpty, elections, electionsLive, electionsSteps, electionsPolled, replay
     case electionsSlow, electionsSplit, electionsReplaced, electionsPlayed
     case chaos, chaosQuiet, chaosForm, chaosLocked, scenario, log, logHeld, logAttached, mosaic
     case oneReached, noRights, majorityLost
@@ -60,16 +60,13 @@ enum Scene: String, CaseIterable {
             s.press(KeyPress(.down), KeyPress(.down), KeyPress(.down), KeyPress(.down))
         case .electionsSlow:
             FrameScript.show(until: FrameScript.stranded, in: &s)
-            s.press(KeyPress(.down), KeyPress(.down), KeyPress(.enter))
+            s.press(KeyPress(.enter))
         case .electionsSplit: FrameScript.show(until: FrameScript.asking, in: &s)
         case .electionsReplaced: FrameScript.show(until: FrameScript.replaced, in: &s)
         case .electionsPlayed:
             run(.electionsReplaced, &s)
             s.press(KeyPress("p"))
             for _ in 0..<210 { s.act(.animate) }
-        case .electionsCompare:
-            run(.elections, &s)
-            s.press(KeyPress("b"), KeyPress(")"), KeyPress("c"))
         case .replay:
             run(.elections, &s)
             s.tell(.replay(ReplayState(start: s.model.now.earlier(by: .milliseconds(59_900)), end: s.model.now.later(by: .seconds(40)), position: s.model.now, isPlaying: true, speed: 2,

@@ -13,6 +13,8 @@ extension Session {
             let entry = Catalogue.entry(for: key, in: model.contexts), entry.changes, entry.context.screen != nil,
             model.shownScreen.keyboard(in: model) == .commands, entry.obstacle(in: model) == nil
         else { return }
+        // Without a choice the key does not take the selection, and the footer names its target.
+        if entry.verb.takesNode, model.chosenMember == nil { return }
         let variants = model.shownScreen.otherSelections(of: model)
         guard !variants.isEmpty else { return }
         let result = Self.outcome(of: key, in: model)

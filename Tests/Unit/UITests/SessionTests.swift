@@ -27,6 +27,7 @@ import Testing
     @Test func theKeysOfTheViewsLeadAwayFromEachPage() {
         for open in [[KeyPress(.enter)], [KeyPress("?")], [KeyPress(.enter), KeyPress("?")]] {
             var session = Session()
+            session.model.console.hasChosenMember = false
             session.tell(.cluster(session.model.cluster))
             for key in open { session.press(key) }
             #expect(session.model.overlay != nil)

@@ -207,7 +207,7 @@ private struct Trial {
         session.type("4")
         let screen = session.screen
         #expect(screen.contains("app8 lost its only connection and has been silent for 3 s."))
-        let lanes = screen.matches(of: #/(?m)^\W*app\d+ +[─? ]+$/#).count
+        let lanes = screen.matches(of: #/(?m)^│ app\d+ +[─?]/#).count
         let counted = screen.firstMatch(of: #/(\d+) (?:more(?! views)|programs) /#).flatMap { Int($0.1) }
         #expect(counted == 12 - lanes, "\(screen)")
     }

@@ -101,7 +101,7 @@ import Testing
     /// Yes to one thing is not yes to another.
     @Test func whatHasChangedMeanwhileIsAskedAboutAnew() {
         var session = Scene.play(.overview, Size(columns: 48, rows: 14))
-        session.press(KeyPress("4"), KeyPress("K"))
+        session.press(KeyPress(.escape), KeyPress("4"), KeyPress("K"))
         #expect(session.screen.contains("kill n3?"))
         var state = session.model.cluster
         (state.members[1].role, state.members[2].role) = (.leader, .follower)

@@ -43,6 +43,7 @@ enum ToggleScenes {
             session.meanwhile { $0.put("/app/web/cfg/limits", #"{"a": {"b": 1}, "c": [2]}"#) }
             session.wait()
             if entry.name == "fold" { session.press(KeyPress("j")) }
+        case "cut": session.press(.right)
         case "read-old":
             var cluster = session.model.cluster
             for index in cluster.members.indices { cluster.members[index].role = .follower }
@@ -62,10 +63,7 @@ enum ToggleScenes {
         case "isolate-node", "cut-off-leader": cluster.members[member].presence = .cutOff(since: now)
         case "cut":
             let ends = ChaosScreen.seen(in: session.model).chaosTarget
-            guard let peer = ends?.peer, let node = ends?.node else {
-                cluster.members[member].presence = .cutOff(since: now)
-                break
-            }
+            guard let peer = ends?.peer, let node = ends?.node else { break }
             return session.tell(.faults([ActiveFault(id: 1, fault: .cut(from: node.id, to: peer.id), since: now)]))
         case "cut-program", "lose-answer":
             session.act(.key(entry.keys[0]))

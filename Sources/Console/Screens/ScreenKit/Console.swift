@@ -1,4 +1,5 @@
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
 /// The state that all screens share and may change: the place of the keyboard, the overlay, the last message, the requests under way.
@@ -9,6 +10,12 @@ package struct Console: Sendable {
     var isEnlarged = false
     /// The cluster's members. The same one is selected on every screen that lists them.
     @Boxed package var members = ListPanel<MemberID>()
+    /// The user has selected a member. Until then the selection follows the leader.
+    package var hasChosenMember: Bool = false
+    /// The member that the console itself has selected last.
+    var followedMember: MemberID?
+    /// The election that the shown screen is playing.
+    @Boxed package var electionReplay: ElectionReplay?
     /// The page of events, newest on top.
     @Boxed package var events = ListCursor(isPage: true)
     package var member: Int {

@@ -54,7 +54,7 @@ package struct World: Sendable {
     package var faultSupport = FaultSupport()
     package var isCanaryOn = false
     @Boxed package var canaryCheck: CanaryCheck?
-    /// The sample shop runs, or rests during slow motion.
+    /// The sample shop runs.
     package var isShopOpen = false
     package var isInSlowMotion: Bool { knowledge.elections.time.now.mode == .slow }
     package var scenarios: [ScenarioSummary] = []

@@ -37,13 +37,16 @@ extension Model {
         for (entry, _) in activeEntries.map({ ($0, rank($0)) }).sorted(by: { $0.1 < $1.1 }) {
             var own = entry.context == .everywhere && entry.hint == nil ? nil : ownHint(entry.verb)
             if isWide, entry.isUndo { own = console.undo.last?.action(nameColumns: 28) }
+            if entry.verb == .slowMotion, timeMode != .normal { own = timeMode == .slow ? "normal" : "slow" }
             guard let usual = usualHint(of: entry, isWide: isWide) ?? own, own != "" else { continue }
             let reason = entry.obstacle(in: scope)
             if let reason, reason.kind != .passing || entry.verb == .filter || entry.verb == .healAll { continue }
-            let (label, text) = (entry.keys[0].label(glyphs), replayHint(of: entry.verb) ?? own ?? usual)
+            let target = entry.verb.takesNode && screen != .members ? nodeHint(of: entry.verb) : nil
+            let (label, text) = (entry.keys[0].label(glyphs), replayHint(of: entry.verb) ?? own ?? target ?? usual)
             let width = label.cellWidth + 1 + max(usual.cellWidth, text.cellWidth)
             let key = FooterKey(entry: entry, label: label, text: text, isOff: reason != nil, width: width)
-            let isOfNow = own != nil && reason == nil && entry.verb != .enlarge
+            let isNeeded = own != nil || target != nil && endsFault(entry.verb)
+            let isOfNow = isNeeded && reason == nil && entry.verb != .enlarge
             keys.append((key, entry.verb == .healAll || entry.verb == .help || isOfNow))
         }
         let room = rect.columns - freshnessSpans.cellWidth - 2 * Rect.marginColumns

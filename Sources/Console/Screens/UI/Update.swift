@@ -113,6 +113,7 @@ extension Model {
     mutating func settle() {
         isSettled = true
         console.members.show(cluster.members.map(\.id), at: now)
+        if screen == .members { ignoreMove() }
         console.events.resize(to: events.count)
         shownScreen.settle(in: &self)
         if needsSecondLine != world.hasSecondLine {
@@ -194,8 +195,8 @@ extension Model {
         case .shop: switchShop()
         case .copyRow: copyRow()
         case .copyEndpoint where panel == .events: copyRow()
-        case .goBack: if !stepBack() { askToQuit() }
-        case .back: _ = stepBack()
+        case .goBack: if !stepBack(dropsChoice: false) { askToQuit() }
+        case .back: _ = stepBack(dropsChoice: true)
         default: shownScreen.perform(entry.verb, in: &self)
         }
     }
@@ -223,12 +224,12 @@ extension Model {
     var homeView: ViewID { cluster.file == nil ? .overview : .keys }
 
     /// One step back. Returns false at the very start.
-    private mutating func stepBack() -> Bool {
+    private mutating func stepBack(dropsChoice: Bool) -> Bool {
         if isEnlarged {
             isEnlarged = false
             return true
         }
-        if shownScreen.stepBack(in: &self) { return true }
+        if shownScreen.stepBack(in: &self) || dropsChoice && dropChoice() { return true }
         if world.hasPresent, console.screen == .overview {
             ask(.leavePast)
             return true

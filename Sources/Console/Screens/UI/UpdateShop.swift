@@ -25,11 +25,9 @@ private struct SwitchShop: Request {
 
     func done(_ answer: Answer, in model: inout Model) {
         guard isOpen == model.world.isShopOpen else { return }
-        let isResting = model.timeMode != .normal
-        let start = isResting ? "the shop will run at normal speed" : "the shop runs"
         model.say(
             isOpen
-                ? start + "; 2 shows its keys, # its programs, Z stops it"
+                ? "the shop runs; 2 shows its keys, # its programs, Z stops it"
                 : "the shop has stopped; its configuration stays in /shop/", keys: ["2", "#", "Z"])
     }
 }

@@ -13,7 +13,6 @@ final class TrafficCommands: SessionPart {
     private let outages: OutageMeter
     private let workload = Mutex<Workload?>(nil)
     private let fullReason = Mutex<String?>(nil)
-    private let hasGuide = Atomic(false)
 
     init(_ context: SessionContext) {
         let (mailbox, configuration) = (context.mailbox, context.client.configuration)
@@ -73,14 +72,6 @@ final class TrafficCommands: SessionPart {
 
     private func checkSpace(valueBytes: Int) throws {
         if let obstacle = space.obstacle(valueBytes: valueBytes) { throw CommandFailure(description: obstacle) }
-    }
-
-    /// A guided experiment is on the screen.
-    var isGuided: Bool { hasGuide.load(ordering: .relaxed) }
-
-    func setGuide(isOn: Bool) {
-        hasGuide.store(isOn, ordering: .relaxed)
-        if isOn { canary.disarm() }
     }
 
     func setWorkload(_ id: RequestID, _ settings: WorkloadSettings?) {

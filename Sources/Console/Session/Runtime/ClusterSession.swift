@@ -194,7 +194,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
                 return commands.runNow(request) { .failed("nothing was changed: \(mismatch)") }
             }
             // Start the canary before the change, to show its effect on clients.
-            if !traffic.isGuided, traffic.mayWrite {
+            if traffic.mayWrite {
                 traffic.canaryPolicy.prepare(
                     for: command, scenarios: playground.scenarios, hasCaller: host?.clients?.hasCaller == true)
             }
@@ -244,7 +244,6 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .setShop(let id, let isOpen): playground.setShop(id, isOpen: isOpen)
         case .setWorkload(let id, let settings): traffic.setWorkload(id, settings)
         case .setCanary(let id, let isOn): traffic.setCanary(id, isOn: isOn)
-        case .setGuide(let isOn): traffic.setGuide(isOn: isOn)
 
         case .record(let id, let path): recording.record(id, to: path)
         case .report(let topic): recording.report(topic)

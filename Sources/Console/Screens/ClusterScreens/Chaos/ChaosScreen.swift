@@ -22,7 +22,7 @@ struct ChaosScreen: Screen {
 
     func selectionPanel(of verb: Verb) -> Panel? {
         let own: [ChaosVerb] = [.cut, .act(.stop), .act(.tear)] + (panel == .activeFaults ? [] : [.heal])
-        return verb.takesNode || verb.isOne(of: own) ? .links : nil
+        return verb.takesNode && chosenMember != nil || verb.isOne(of: own) ? .links : nil
     }
 }
 

@@ -179,8 +179,7 @@ extension ChaosScreen {
 
     private func drawScenarios(_ canvas: inout Canvas, _ rect: Rect) {
         let isRunning = runningScenario != nil
-        // R restarts a node until the focus is here.
-        var keys = [Span(isRunning ? "D" : "R", .key, .bold), Span(isRunning ? " stops" : " runs", .dim)]
+        var keys = [Span(isRunning ? "D" : "↵", .key, .bold), Span(isRunning ? " stops" : " opens", .dim)]
         if panel == .links {
             keys = .steps(KeyPress(.tab), then: Array(keys.prefix(rect.columns >= 40 ? 2 : 1)))
         } else if panel != .scenarios {

@@ -123,7 +123,7 @@ extension Model {
                     $0.overlay = Confirmation("\(text)?", [[Span(loss, .text)]]) { $0.add(list, milliseconds: nil) }
                 }
             }
-            item.key = pattern.kind.act.map { String($0.key) } ?? ""
+            item.key = pattern.kind == .isolate ? "X" : pattern.kind.act.map { String($0.key) } ?? ""
         case .heal(let healing):
             let last = faults.suffix(1).map(\.fault)
             let list = faults.filter { healing.includes($0.fault, number: $0.id, last: last) }.map(\.fault)
@@ -146,7 +146,7 @@ extension Model {
             item.isGuess = members.count > 1
             item.run = { model in
                 guard members.count == 1 else { return members.forEach { model.restart($0) } }
-                if model.console.members.select(member.id), model.enter(.overview) { model.performOnNode(verb) }
+                if model.enter(.overview) { model.perform(verb, on: member) }
             }
         case .members(let order): try describe(order, in: &item)
         }
@@ -204,7 +204,7 @@ extension Model {
 
     private func scenarioItems(_ typed: String) -> [MenuItem] {
         let found = scenarios.map { scenario in
-            MenuItem(title: "scenario \(scenario.name)", detail: scenario.title, key: "R", completion: "scenario \(scenario.name)",
+            MenuItem(title: "scenario \(scenario.name)", detail: scenario.title, completion: "scenario \(scenario.name)",
                         obstacle: readOnlyObstacle ?? (runningScenario.map { "\($0.name) runs: stop it first" } ?? scenario.obstacle).map { Obstacle($0) }, changes: true) { $0.run(scenario: scenario.name) }
         }
         return found.filter { Fuzzy.score("scenario \(typed)", $0.title) != nil }

@@ -12,7 +12,7 @@ struct ScenarioPage: Overlay {
     mutating func handle(_ key: KeyPress, in model: inout Model) -> Bool {
         switch key.code {
         case .escape, .character("q"): return false
-        case .character("R"), .character("y"), .enter:
+        case .character("y"), .enter:
             if let obstacle = ChaosScreen.seen(in: model).scenarioObstacle { model.refuse(obstacle) } else { model.run(scenario: summary.name) }
             return false
         case .down, .character("j"): scroll += 1
@@ -44,7 +44,7 @@ extension Model {
             put([Span(reason, .warn), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
         } else {
             put(
-                [Span("R", .key, .bold), Span(" or ", .dim), Span("↵", .key, .bold), Span(" runs it", .text), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
+                [Span("↵", .key, .bold), Span(" runs it", .text), Span("    Esc", .key, .bold), Span(" back", .dim)], inside.endRow - 2)
         }
     }
 }

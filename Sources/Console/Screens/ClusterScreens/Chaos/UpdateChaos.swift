@@ -7,7 +7,7 @@ import QuarterdeckWidgets
 enum ChaosVerb: ScreenVerb {
     /// At once where there is nothing to ask, else by the form.
     case act(FaultAct)
-    /// X: a link one way, or a node off its peers; again, and it is let back.
+    /// Cuts a link one way, or reconnects it.
     case cut
     case undo
     case heal
@@ -42,7 +42,10 @@ extension ChaosScreen {
     }
 
     func hint(of verb: Verb) -> String? {
-        verb == .open && panel == .links && chaosTarget?.peer == nil ? "details" : nil
+        guard !verb.isOne(of: [ChaosVerb.cut]) else {
+            return chaosTarget?.peer == nil ? "" : isTargetCut ? "reconnect" : "cut link"
+        }
+        return verb == .open && panel == .links && chaosTarget?.peer == nil ? "details" : nil
     }
 
     private mutating func open() {
@@ -82,14 +85,12 @@ extension ChaosScreen {
     }
 
     var isTargetCut: Bool {
-        guard let target = chaosTarget else { return false }
-        guard let peer = target.peer else { return target.node.isCutOff }
+        guard let target = chaosTarget, let peer = target.peer else { return false }
         return faults.contains { $0.fault == .cut(from: target.node.id, to: peer.id) }
     }
 
     private mutating func toggleCut() {
-        guard let target = chaosTarget else { return }
-        guard let peer = target.peer else { return performOnNode(.isolate) }
+        guard let target = chaosTarget, let peer = target.peer else { return openFaultForm(.cut) }
         let fault = Fault.cut(from: target.node.id, to: peer.id)
         if isTargetCut { heal(fault) } else { add([fault], milliseconds: nil) }
     }
@@ -113,6 +114,9 @@ extension ChaosScreen {
     }
 
     mutating func settle() {
+        // A selected link must not move with the leader.
+        if state.peer != nil { console.hasChosenMember = true }
+        followLeader()
         state.acts.resize(to: FaultAct.allCases.count)
         state.active.show(faults.map(\.id), at: now)
         state.scenarios.show(scenarios.map(\.name), at: now)

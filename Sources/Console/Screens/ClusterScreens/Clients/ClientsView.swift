@@ -263,7 +263,10 @@ extension ClientsScreen {
                 .text(name(of: $0.member), .dim)
             },
             Column("", 8, .right, rank: 4) { $0.bytes == 0 ? .empty : .text(Format.bytes($0.bytes), .dim) },
-            Column("", 10, .right, rank: 1) { .text(Format.milliseconds(Int($0.tookMicroseconds)) + " ms", .dim) },
+            Column("", 10, .right, rank: 1) { call in
+                let took: TimeSpan = elections.time.nodeTime(from: call.start, to: call.end)
+                return .text(Format.milliseconds(Int(took.microseconds)) + " ms", .dim)
+            },
             Column("", rect.columns >= 100 ? 40 : 24, rank: 0, isFlexible: true) { call in
                 .fitted { outcome(of: call, width: $0) }
             },

@@ -32,8 +32,7 @@ extension OverviewScreen {
             offers.append(Offer(key: "S", text: "slow motion", shortText: "slow motion"))
         }
         if lastElection == nil, recentElection == nil {
-            // K takes the selected node.
-            let isLeader = world.leader.map { $0.id == console.members.selected } ?? true
+            let isLeader = chosenMember.map { $0.id == world.leader?.id } ?? true
             let text = isLeader ? "kill the leader" : "kill the selected node"
             offers.append(Offer(key: "K", text: text, shortText: isLeader ? text : "kill a node"))
         }

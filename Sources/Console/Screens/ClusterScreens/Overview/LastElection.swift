@@ -17,7 +17,7 @@ extension OverviewScreen {
 
     var recentElection: Election? {
         guard let election = world.elections.pending ?? lastElection, election.cause != .firstLeader else { return nil }
-        let isRecent = election.electedAt == nil || state.replayed != nil || now.since(election.end) < Self.shownTime
+        let isRecent = election.electedAt == nil || isAnimated || now.since(election.end) < Self.shownTime
         return isRecent ? election : nil
     }
 
@@ -67,7 +67,7 @@ extension OverviewScreen {
 
     /// In a replay, only those that it has reached.
     private func steps(of election: Election) -> ArraySlice<Election.Step> {
-        world.elections.summary(of: election).prefix(state.replayed.map { $0.player.step + 1 } ?? .max)
+        world.elections.summary(of: election).prefix { $0.at <= console.electionReplay?.moment ?? .distantFuture }
     }
 
     /// The rows of each step. A long one continues below its text, or below its time in a narrow panel.
@@ -90,13 +90,13 @@ extension OverviewScreen {
     func drawElection(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty, let election = recentElection else { return }
         let age = election.electedAt == nil ? "now" : Format.age(now.since(election.end)) + " ago"
-        let facts = [state.replayed == nil ? Span(age, .dim) : Span("replay", .accent, .bold)]
+        let facts = [isAnimated ? Span("replay", .accent, .bold) : Span(age, .dim)]
         let inside = canvas.panel(rect, isFocused: panel == .election, title: title(of: .election), right: facts)
         let shown = stepRows(of: election, width: inside.columns).prefix(steps(of: election).count)
         var rows: [[[Span]]] = shown.enumerated().map { step, lines in
             lines.map { $0.with(.open(election: election.number, step: step)) }
         }
-        // The first commit ends the election. The canary's step after it goes first.
+        // The first commit ends the election. The test write's step after it goes first.
         let commit = steps(of: election).firstIndex { $0.glyph == "✓" }
         if let commit, rows.joined().count > inside.rows { rows.removeLast(rows.count - commit - 1) }
         // The first step is the cause, and the last ones are the result.

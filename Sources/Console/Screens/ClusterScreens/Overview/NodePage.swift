@@ -25,7 +25,7 @@ struct NodePage: Overlay {
             // The capitals that work on the node's row work on its page too.
             guard let entry = OverviewScreen.entries.entry(for: key, in: [.overview]), entry.changes || entry.verb == .copyEndpoint else { return true }
             // The list behind the page may have another node selected.
-            guard model.console.members.select(member) else { return true }
+            guard model.choose(member) else { return true }
             model.frame.perform(entry, in: &model)
             return false
         }
@@ -105,10 +105,13 @@ extension Model {
             canvas.moreMark("▼ space ", endingAt: inside.endColumn, top + room - 1, style, key: KeyPress(.pageDown))
         }
         var keys: [Span] = []
+        var choosing = self
+        _ = choosing.choose(id)
         for entry in OverviewScreen.entries where entry.changes && entry.verb != .workload {
-            let obstacle = entry.obstacle(in: self), isOff = obstacle != nil
+            let obstacle = entry.obstacle(in: choosing), isOff = obstacle != nil
             if obstacle?.kind == .lasting { continue }
-            keys += [Span(key: entry.keys[0].label, isOff: isOff), Span(" \(entry.hint ?? "")  ", isOff ? .faint : .dim)]
+            let hint: Substring = entry.hint?.prefix { $0 != " " } ?? ""
+            keys += [Span(key: entry.keys[0].label, isOff: isOff), Span(" \(hint)  ", isOff ? .faint : .dim)]
         }
         if inside.rows > 3 { canvas.put(keys, inside.column + 2, inside.endRow - 1, width: inside.columns - 4) }
     }

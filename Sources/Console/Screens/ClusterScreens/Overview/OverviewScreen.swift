@@ -31,7 +31,7 @@ struct OverviewScreen: Screen {
     var elections: ElectionHistory { world.elections }
     var rates: RateSeries { world.rates }
 
-    func selectionPanel(of verb: Verb) -> Panel? { verb.takesNode ? .nodes : nil }
+    func selectionPanel(of verb: Verb) -> Panel? { verb.takesNode && chosenMember != nil ? .nodes : nil }
 
     /// Why diagram and table cannot be exchanged. nil: they can.
     var tableObstacle: Obstacle? {
@@ -49,17 +49,13 @@ struct OverviewScreen: Screen {
         }
         switch own.verb as? OverviewVerb {
         case .stopScenario: return runningScenario == nil ? nil : "stop"
-        case .slowMotion: return timeMode == .slow ? "normal" : nil
-        case .play: return state.replayed != nil ? "stop" : nil
+        case .play: return isAnimated ? "stop" : nil
         case .switchTable, nil: return state.prefersTable ? "diagram" : nil
         }
     }
 
     mutating func perform(_ verb: Verb) {
-        if verb.takesNode, state.replayed.take() != nil {
-            return say("nothing was done: that was a replay · these are the nodes now", .warn)
-        }
-        if verb.isOne(of: [OverviewVerb.slowMotion]) { state.replayed = nil }
+        guard !endsReplay(verb, isPast: isAnimated) else { return }
         switch verb {
         case .open:
             if let view = panel.view {
@@ -69,12 +65,11 @@ struct OverviewScreen: Screen {
             } else if let selectedMember {
                 overlay = NodePage(member: selectedMember.id)
             }
-        case .left: selectNeighbour(-1)
-        case .right: selectNeighbour(1)
+        case .left, .right:
+            if panel == .nodes { selectNeighbour(verb == .left ? -1 : 1, in: diagramLayout(layout(bodyRect))) }
         case .own(let own):
             switch own.verb as? OverviewVerb {
             case .stopScenario: stopScenario()
-            case .slowMotion: switchSlowMotion()
             case .play: switchPlay()
             case .switchTable, nil:
                 state.prefersTable.toggle()
@@ -85,7 +80,7 @@ struct OverviewScreen: Screen {
     }
 
     mutating func stepBack() -> Bool {
-        if state.replayed.take() != nil { return true }
+        if console.electionReplay.take() != nil { return true }
         if console.events.top > 0 {
             console.events.select(0)
             return true
@@ -101,16 +96,13 @@ struct OverviewScreen: Screen {
     }
 
     mutating func leave() {
-        state.replayed = nil
+        console.electionReplay = nil
         // The next view may use the index at once.
         afterwards { KeysScreen.act(in: &$0) { $0.endPreview() } }
     }
 
     mutating func settle() {
-        if !state.hasSelectedLeader, let leader = world.leader {
-            state.hasSelectedLeader = true
-            if console.member == 0 { _ = console.members.select(leader.id) }
-        }
+        followLeader()
         if state.second != now.second {
             state.second = now.second
             state.latencies = isSmall ? [] : latencyCurves
@@ -182,13 +174,10 @@ struct OverviewScreen: Screen {
 }
 
 struct OverviewState: Sendable {
-    var hasSelectedLeader = false
     /// The table of the nodes has the place of the diagram.
     var prefersTable: Bool = false
     var showsStream = false
     var showsDiagram = false
-    /// The election that is being replayed.
-    var replayed: (number: Int, player: StepPlayer)?
     /// nil: the diagram shows the verdict.
     var scene: ElectionScene?
     /// They are computed once in this second.
@@ -197,7 +186,7 @@ struct OverviewState: Sendable {
 }
 
 enum OverviewVerb: ScreenVerb {
-    case switchTable, slowMotion, play
+    case switchTable, play
     /// A scenario opens this view to show its faults.
     case stopScenario
 }

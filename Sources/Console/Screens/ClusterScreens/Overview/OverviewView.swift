@@ -154,13 +154,6 @@ extension OverviewScreen {
         return .text(row.member.startedAt.map { Format.age(now.since($0)) }, .dim)
     }
 
-    /// nil: the figures of the nodes are current.
-    var dataAge: Span? {
-        guard let last = clusterHeardAt, now.since(last).milliseconds > 3 * max(1_000, cluster.periodMilliseconds)
-        else { return nil }
-        return Span("\(Format.age(now.since(last))) old", .warn)
-    }
-
     /// - Parameter isBelowDiagram: the diagram's title has the facts about the whole cluster.
     private func drawNodes(_ canvas: inout Canvas, _ rect: Rect, isBelowDiagram: Bool) {
         guard !rect.isEmpty else { return }

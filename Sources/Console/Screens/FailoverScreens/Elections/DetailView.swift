@@ -3,13 +3,8 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The panel beside the messages: the open entry, or else the votes by term.
+/// One panel has the open entry, or else the votes by term.
 extension ElectionsScreen {
-    /// An entry is open, or the votes had more than one term or candidate.
-    var hasDetail: Bool {
-        state.entry != nil || state.ballots.count > 1 || state.ballots.contains { $0.candidates.count > 1 }
-    }
-
     func drawDetail(_ canvas: inout Canvas, _ rect: Rect) {
         if let entry = state.entry { drawEntry(entry, &canvas, rect) } else { drawVotes(&canvas, rect) }
     }
@@ -18,10 +13,13 @@ extension ElectionsScreen {
 
     private func drawEntry(_ id: EntryID, _ canvas: inout Canvas, _ rect: Rect) {
         let label = "Entry \(Format.count(id.index)) of term \(id.term)"
-        let title = tabbed([Span(label, .title, .bold)], of: .votes)
+        let isTab: Bool = layout.tabs.contains(.votes)
+        let title = tabbed([Span(isTab ? "Entry" : label, .title, .bold)], of: .votes)
         let keys = Self.marked(replay == nil ? "`←→` others  `Esc` close" : "`h` `l` others  `Esc` close")
-        let hasRoom = (title + keys).cellWidth + 10 <= rect.columns
-        let inside = canvas.panel(rect, isFocused: panel == .votes, title: title, keys: hasRoom ? keys : [])
+        let right: [Span] = isTab ? [Span("\(Format.count(id.index)) of term \(id.term)", .text)] : []
+        let hasRoom = !isSmall || (title + keys).cellWidth + 10 <= rect.columns
+        let inside = canvas.panel(
+            rect, isFocused: panel == .votes, title: title, right: right, keys: hasRoom ? keys : [])
         let detail = elections.detail(of: id, in: picture)
         let lines = [(content(of: detail), Slot.text), (copies(of: detail), .dim), fate(of: detail)]
         for (row, (texts, slot)) in zip(inside.row..<inside.endRow, lines) {
@@ -72,7 +70,7 @@ extension ElectionsScreen {
     // MARK: Votes
 
     private func drawVotes(_ canvas: inout Canvas, _ rect: Rect) {
-        let ballots = state.ballots
+        let ballots = state.scene.ballots
         let shownTerms = max(1, rect.content.rows - 1)
         let earlier = ballots.count - shownTerms
         let right = earlier > 0 ? Format.plural(Int64(earlier), "earlier term") : "\(picture.quorum) votes win"

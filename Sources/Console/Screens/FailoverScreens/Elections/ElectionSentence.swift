@@ -6,19 +6,23 @@ import QuarterdeckWidgets
 /// The two lines above the panels: who took over, how long writes stopped, and why.
 extension ElectionsScreen {
     /// An election that is under way in the picture comes first. The news of the logs replace the second line, except
-    /// in the story of an election.
+    /// in the story of an election at normal speed.
     var sentence: Sentence {
-        let isCloseUp = state.layoutKind == .closeUp
+        let isCloseUp = moment != nil || timeMode != .normal
         let text = pictureText
         let since = moment == nil ? .distantPast : shown?.lostAt ?? .distantPast
         let news = (isCloseUp || state.selection == nil ? text.logNews(since: since) : nil).map {
             Sentence.Line(tone: .warning, texts: $0)
         }
         let isPast = moment != nil
-        if let election = isPast ? shown : world.elections.pending, isCloseUp || !isPast,
-            let line = text.headline(of: election)
-        {
-            return Sentence(line: line, next: news ?? storyLine(of: election))
+        if let election = isPast ? shown : world.elections.pending, let line = text.headline(of: election) {
+            return Sentence(line: line, next: news ?? waitingLine(in: election))
+        }
+        // The members of a real etcd report no timers and votes for a headline.
+        if let moment, let election = shown, picture.leader == nil, moment < election.electedAt ?? .distantFuture {
+            let line = Sentence.Line(
+                tone: .bad, texts: ["No leader for \(Format.span(elapsed(moment, in: election)))."])
+            return Sentence(line: line, next: waitingLine(in: election))
         }
         var sentence = reportSentence
         if let outage = programOutage(below: sentence.line) {
@@ -55,7 +59,7 @@ extension ElectionsScreen {
         }
         guard members.tone != .bad, let election = state.selection == nil ? world.elections.pending : shown else {
             var sentence = clusterSentence
-            sentence.next = sentence.next ?? lastElectionLine ?? logsLine
+            sentence.next = sentence.next ?? lastElectionLine ?? logsLine ?? calmLine
             return sentence
         }
         guard election.electedAt != nil else {
@@ -80,8 +84,18 @@ extension ElectionsScreen {
         let lines = Format.plural(Int64(logs.reduce(0) { $0 + $1.lineCount }), "line")
         let read = "\(lines), \(Format.count(logs.reduce(0) { $0 + $1.understoodCount })) understood."
         let terms = elections.missingTermsText.map { " of \($0)" } ?? ""
+        let missing: String = elections.elections.isEmpty || !terms.isEmpty ? "election" : "later election"
         return Sentence.Line(
-            tone: .neutral, texts: ["The logs have no election\(terms): \(read)", "The logs have \(read)"])
+            tone: .neutral, texts: ["The logs have no \(missing)\(terms): \(read)", "The logs have \(read)"])
+    }
+
+    /// Explains the picture before the first election.
+    private var calmLine: Sentence.Line {
+        let texts: [String] = [
+            "The leader sends each write to the followers' logs, and commits it when a majority has stored it.",
+            "A write is committed when a majority has it in its log.", "A majority commits each write.",
+        ]
+        return Sentence.Line(tone: .neutral, texts: texts)
     }
 
     private var lastElectionLine: Sentence.Line? {
@@ -93,17 +107,35 @@ extension ElectionsScreen {
     }
 
     /// It has a tick only if calls of every program were answered after the fault, and none was harmed.
-    /// In slow motion, programs wait in real time and time out. That says nothing about a real failover.
     private func takeoverSentence(of election: Election) -> Sentence {
         var line = resultLine(of: election, isNumbered: !isLatest(election))
-        let programs = election.isSlowed ? nil : programSentence(of: election)
+        let programs = programSentence(of: election)
         if line.tone == .good, programs?.tone ?? .good != .good { line.tone = .neutral }
         return Sentence(line: line, next: storyLine(of: election, programs))
+    }
+
+    /// The cause, and the programs whose calls wait for its end.
+    private func waitingLine(in election: Election) -> Sentence.Line {
+        let cause: String = causeText(of: election) + "."
+        let names: [String] = state.scene.waitingPrograms.sorted()
+        guard let first = names.first else { return Sentence.Line(tone: .neutral, texts: [cause]) }
+        let some: String = names.count > 2 ? "\(first) and \(names.count - 1) others" : Format.list(names)
+        let texts: [String] = [Format.list(names), some].map { "\(cause) Calls of \($0) wait for a leader." }
+        return Sentence.Line(tone: .neutral, texts: texts + [cause])
     }
 
     private func isLatest(_ election: Election) -> Bool { election.number == world.elections.newest?.number }
 
     private func takeover(in election: Election) -> String { election.takeoverText(name(of:)) }
+
+    /// Why the winner won. nil: it was not simply the first.
+    private func reason(for election: Election) -> String? {
+        guard let notice = election.notice, notice.isByTimer, notice.node == election.leader, election.splitVotes == 0,
+            election.votes > 0
+        else { return nil }
+        return
+            "\(name(election.leader))'s timer ran out first, and it got \(election.votes) of \(election.voters) votes."
+    }
 
     /// The cause and the votes. A harmed program replaces the votes, and its remedy may replace the cause.
     private func storyLine(of election: Election, _ programs: Sentence.Line? = nil) -> Sentence.Line {
@@ -114,7 +146,8 @@ extension ElectionsScreen {
         guard election.electedAt != nil else { return Sentence.Line(tone: .neutral, texts: [cause]) }
         let term = "\(cause) \(name(election.leader)) \(isLatest(election) ? "leads" : "won") term \(election.term)"
         let whole = term + (election.votes > 0 ? ", with \(election.votes) of \(election.voters) votes." : ".")
-        let texts = (programs?.texts ?? []).map { "\(whole) \($0)" } + [whole, term + ".", cause]
+        let story: [String] = [reason(for: election).map { "\(cause) \($0)" }, whole].compactMap(\.self)
+        let texts = (programs?.texts ?? []).map { "\(story[0]) \($0)" } + story + [term + ".", cause]
         return Sentence.Line(tone: .neutral, texts: texts)
     }
 }

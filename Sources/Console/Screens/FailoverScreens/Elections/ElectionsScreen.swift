@@ -1,10 +1,11 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// How leaders were lost and found: the nodes and their messages, lanes over time, and each election with its steps
-/// and its cost.
+/// How leaders were lost and found: the nodes and their messages at one instant, lanes over time, and each election
+/// with its steps and its cost.
 struct ElectionsScreen: Screen {
     var state: ElectionsState
     let world: World
@@ -12,7 +13,7 @@ struct ElectionsScreen: Screen {
     var console: Console
 
     static let id = ViewID.elections
-    static let panels: [Panel] = [.nodes, .messages, .votes, .steps, .timeline, .cost, .elections]
+    static let panels: [Panel] = [.nodes, .timeline, .steps, .votes, .messages, .cost, .elections]
     static let mainPanel = Panel.elections
     static let contexts: [Context] = [.elections]
     static let lists: [Panel: PanelList<ElectionsScreen>] = [
@@ -21,6 +22,9 @@ struct ElectionsScreen: Screen {
         .messages: PanelList(\.state.messages.cursor, head: 0, resting: .marked),
     ]
     static let initial = ElectionsState()
+    static let keepsSecondLine: Bool = true
+    /// The time between two pictures of a write that travels in a calm cluster.
+    private static let passageStep: TimeSpan = .milliseconds(125)
 
     // Without optimization, the accessors of `ClusterReader` copy the whole world, and a frame calls them hundreds of
     // times.
@@ -37,7 +41,8 @@ struct ElectionsScreen: Screen {
 
     func selectionPanel(of verb: Verb) -> Panel? {
         if verb.isOne(of: [ElectionsVerb.dropMessage]) { return .messages }
-        return verb.isOne(of: [ElectionsVerb.killNode, .fireTimer, .writeEntry]) ? .nodes : nil
+        let takesChoice: Bool = verb.takesNode && chosenMember != nil
+        return takesChoice || verb.isOne(of: [ElectionsVerb.fireTimer, .writeEntry]) ? .nodes : nil
     }
 
     /// The election that steps and cost are about.
@@ -46,13 +51,17 @@ struct ElectionsScreen: Screen {
         return elections.election(selection) ?? (elections.pending?.number == selection ? elections.pending : elections.newest)
     }
 
-    /// Timers and messages move smoothly in slow motion and in the first seconds of an election. Otherwise only the
-    /// timeline moves, by columns.
+    /// Timers and messages move smoothly in slow motion and in the first seconds of an election. Otherwise the
+    /// heartbeats and writes move in steps, and the timeline by columns.
     var due: Moment? {
         let isElecting = elections.pending.map { pictureText.isNews($0.lostAt) } ?? false
         let isRunning = timeMode == .slow || timeMode == .normal && isElecting
         if isRunning, state.step == nil, picture.hasFrames {
             return now.later(by: .milliseconds(Model.animationMilliseconds))
+        }
+        if state.scene.isCalm, picture.hasFrames, replay == nil, layout.boxHeight != nil {
+            let step: TimeSpan = state.scene.traffic.isEmpty ? Self.passageStep * 2 : Self.passageStep
+            return now.later(by: .milliseconds(1)).next(multipleOf: step)
         }
         return state.right == nil ? now.later(by: max(.milliseconds(250), state.perColumn)) : nil
     }
@@ -60,8 +69,8 @@ struct ElectionsScreen: Screen {
     func hint(of verb: Verb) -> String? {
         guard case .own(let own) = verb else { return nil }
         return switch own.verb as? ElectionsVerb {
-        case .slowMotion where timeMode != .normal: timeMode == .slow ? "normal" : "slow"
-        case .holdTime where timeMode != .normal: isHeld ? "run" : "hold time"
+        case .play where isAnimated: "stop"
+        case .holdTime where isHeld: "run"
         default: nil
         }
     }

@@ -22,30 +22,16 @@ struct ElectionsState: Sendable {
     var steps = ListCursor()
     /// Their panel only grows, so that the list of elections does not move with its selection.
     var mostSteps = 0
-    var bookmark: Int?
-    /// The election that is compared with the shown one; nil: the median of all.
-    var compared: Int?
 
-    /// The nodes, their messages and their votes at the moment that is shown. `settle` derives them.
-    var picture = ClusterPicture()
+    /// The nodes at the moment that is shown, and the rows of Messages. `settle` derives them.
+    var scene = ElectionScene()
     var traffic: [Transit] = []
-    var ballots: [Ballot] = []
     var messages = ListPanel<UInt64>()
     /// The open entry. It stays open when its node loses it.
     var entry: EntryID?
-    /// The ticks since a replay has reached the selected step. nil: the election is not being played.
-    var playedTicks: Int?
-    /// An election has been played, and the close-up stays until Esc.
-    var isReplaying = false
     /// The time ran slowly before it was held.
     var runsSlowly = false
-    var experiment: Experiment?
-    /// The session knows that a guide is on the screen.
-    var isGuideAnnounced = false
     var effects = ProgramEffects()
-    /// The layout and the focus when the screen was last settled.
-    var layoutKind = ElectionsLayout.Kind.story
-    var focus = Panel.nodes
 
     /// The time of a column.
     static let zooms: [TimeSpan] = [
@@ -54,7 +40,7 @@ struct ElectionsState: Sendable {
     ].map(TimeSpan.microseconds)
     /// A failover of a second is ten columns.
     static let liveZoom = zooms.firstIndex(of: .milliseconds(100))!
-    static let slowZoom = zooms.firstIndex(of: .milliseconds(500))!
+    static let slowZoom = zooms.firstIndex(of: .milliseconds(250))!
 
     init() { steps.isUnmarked = true }
 

@@ -6,6 +6,7 @@ import QuarterdeckWidgets
 
 extension ElectionsScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {
+        if !isSmall { canvas.framedBelowColumns = .max }
         for (panel, rect) in places(body) {
             switch panel {
             case .nodes: drawNodes(&canvas, rect)
@@ -14,12 +15,7 @@ extension ElectionsScreen {
             case .steps: drawSteps(&canvas, rect)
             case .cost: drawCost(&canvas, rect)
             case .elections: drawElectionList(&canvas, rect)
-            default:
-                if let compared = elections.election(state.compared), let shown, compared.number != shown.number {
-                    drawComparison(&canvas, rect, shown, compared)
-                } else {
-                    drawTimeline(&canvas, rect)
-                }
+            default: drawTimeline(&canvas, rect)
             }
         }
     }
@@ -35,52 +31,6 @@ extension ElectionsScreen {
         }
     }
 
-    // MARK: Two elections below each other
-
-    /// Both from the moment at which the leader was lost, on one scale.
-    private func drawComparison(_ canvas: inout Canvas, _ rect: Rect, _ a: Election, _ b: Election) {
-        let inside = canvas.panel(
-            rect, isFocused: panel == .timeline, title: [Span("Elections \(a.number) and \(b.number)", .title, .bold), Span(" from the loss of the leader", .dim)],
-            right: [Span("c", .key, .bold), Span(" one election", .dim)])
-        let labels = 10, width = inside.columns - labels
-        guard width > 20, inside.rows > 5 else { return }
-        let longest = max(a.end.since(a.lostAt), b.end.since(b.lostAt), .milliseconds(1))
-        let step = ElectionsState.zooms.first { $0 * Int64(width * 5) >= longest * 6 } ?? ElectionsState.zooms.last!
-        func axis(_ election: Election) -> TimeAxis {
-            TimeAxis(column: inside.column + labels, columns: width, start: election.lostAt.earlier(by: step * Int64(width / 12)), perColumn: step)
-        }
-        let first = axis(a), distance = Self.distances.first { $0.count(of: step) >= 14 } ?? .minutes(60)
-        let ticks = sequence(first: a.lostAt) { $0.later(by: distance) }.prefix { $0 < first.end }
-        canvas.labels(first, inside.row, ticks.map { (first.column(of: $0) ?? 0, [Span(Format.relative($0.since(a.lostAt)), .faint)]) })
-        var row = inside.row + 1
-        let air = inside.rows >= 9 ? 1 : 0
-        for election in [a, b] where row + 1 < inside.endRow {
-            let axis = axis(election)
-            canvas.text("#\(election.number)", inside.column, row, .ink(election.number == a.number ? .accent : .text, .bold))
-            canvas.text(writer(of: election).label, inside.column, row + 1, .ink(.text))
-            for column in axis.column..<axis.endColumn {
-                let (scalar, slot) = Self.phaseGlyph(election, axis.time(of: column), axis.time(of: column + 1))
-                canvas.glyph(scalar, column, row, .ink(slot))
-            }
-            drawClients(&canvas, axis, row + 1)
-            if air > 0, row + 2 < inside.endRow { canvas.text("\(name(election.previous)) → \(name(election.leader)): \(cause(of: election))", axis.column, row + 2, width: width, .ink(.dim)) }
-            row += 2 + air + (inside.rows >= 11 ? 1 : 0)
-        }
-        guard row < inside.endRow else { return }
-        let legend: [(String, Slot, String)] = [("━", .leader, "a leader"), ("╎", .down, "not noticed"), ("◌", .candidate, "pre-vote"), ("╌", .candidate, "vote"), ("♛", .leader, "elected"), ("✓", .ok, "first commit")]
-        canvas.spans(legend.flatMap { [Span($0, $1), Span(" \($2)   ", .faint)] }, inside.column, row, width: inside.columns)
-    }
-
-    private static func phaseGlyph(_ election: Election, _ from: Moment, _ to: Moment) -> (Unicode.Scalar, Slot) {
-        func holds(_ at: Moment?) -> Bool { at.map { $0 >= from && $0 < to } ?? false }
-        if holds(election.electedAt) { return ("♛", .leader) }
-        if holds(election.committedAt) { return ("✓", .ok) }
-        if let elected = election.electedAt, from >= elected { return ("━", .leader) }
-        if let voting = election.votingAt, to > voting { return ("╌", .candidate) }
-        if let detected = election.detectedAt, to > detected { return ("◌", .candidate) }
-        return to > election.lostAt ? ("╎", .down) : ("━", .leader)
-    }
-
     // MARK: Cost
 
     private struct Cost {
@@ -89,23 +39,23 @@ extension ElectionsScreen {
         var text: String?
         var shortText: String?
         var slot = Slot.title
-        /// The same of the other election, or of the median.
+        /// The median of all elections.
         var reference: String?
     }
 
     private func drawCost(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        let other = elections.election(state.compared).flatMap { $0.number == shown?.number ? nil : $0 }
         let count = elections.changes.count { !$0.isSlowed }
-        let isWide = rect.columns >= 44, hasReference = isWide && (other != nil || count > 1) && shown?.isSlowed != true
-        let reference = other.map { "vs. election \($0.number)" } ?? "vs. the median of \(count)"
+        let isSlowed: Bool = shown?.isSlowed == true
+        let hasReference: Bool = rect.columns >= 44 && count > 1 && !isSlowed
+        let reference = "vs. the median of \(count)"
         let inside = canvas.panel(
             rect, isFocused: panel == .cost, title: tabbed([Span("Cost", .title, .bold)], of: .cost),
-            right: hasReference ? [Span(reference, .dim)] : [])
+            right: hasReference || isSlowed ? [Span(isSlowed ? "nodes' clocks" : reference, .dim)] : [])
         guard let election = shown else { return drawPlaceholder(&canvas, inside, "The cost of each election for the clients.") }
         let referenceWidth = hasReference ? 12 : 0
         var row = inside.row
-        for cost in costs(of: election, other) where row < inside.endRow {
+        for cost in costs(of: election) where row < inside.endRow {
             guard var text = cost.text else { continue }
             let room = inside.columns - referenceWidth
             if cost.title.cellWidth + 2 + text.cellWidth > room { text = cost.shortText ?? text }
@@ -115,14 +65,14 @@ extension ElectionsScreen {
             row += 1
         }
         guard election.clients == nil, !election.isSlowed, !isCanaryOn, mode != .readOnly, row + 1 < inside.endRow else { return }
-        canvas.spans([Span("C", .key, .bold), Span(" starts a canary, which times writes", .dim)],
+        canvas.spans([Span("C", .key, .bold), Span(" starts test writes, to time outages", .dim)],
                      inside.column, row + 1, width: inside.columns)
     }
 
     /// The most important first.
-    private func costs(of election: Election, _ other: Election?) -> [Cost] {
+    private func costs(of election: Election) -> [Cost] {
         let isOver = election.electedAt != nil
-        func reference(_ value: (Election) -> TimeSpan?) -> String? { (other == nil ? elections.median(value) : other.flatMap(value)).map { Format.exact($0) } }
+        func reference(_ value: (Election) -> TimeSpan?) -> String? { elections.median(value).map { Format.exact($0) } }
         func count(_ value: Int?) -> String? { value.map { Format.count($0) } }
         let noLeader = elapsed(election.electedAt ?? elections.clock, in: election)
         let outage = election.isSlowed ? nil : election.record.outage
@@ -130,19 +80,17 @@ extension ElectionsScreen {
         var list = [
             Cost(title: "no writes", text: outage?.text, shortText: outage?.shortText, reference: reference(\.noWrites)),
             Cost(
-                title: election.isSlowed ? "no leader, by the nodes' clocks" : "no leader",
+                title: "no leader",
                 text: isOver ? vacancy?.text : "\(Format.span(noLeader)) so far",
                 shortText: isOver ? vacancy?.shortText : nil, slot: isOver ? .title : .bad,
                 reference: reference(\.noLeader)),
         ]
-        // Programs keep their own clocks, so slow motion harms them.
-        list += (election.isSlowed ? [] : programCosts).map { Cost(title: $0.title, text: $0.text, slot: $0.isBad ? .bad : .title) }
+        list += programCosts.map { Cost(title: $0.title, text: $0.text, slot: $0.isBad ? .bad : .title) }
         list += [
-            Cost(title: "failed canary writes", text: count(election.clients?.failed),
-                 slot: election.clients?.failed ?? 0 > 0 ? .bad : .title, reference: count(other?.clients?.failed)),
-            Cost(title: "retried canary writes", text: count(election.clients?.retried),
-                 reference: count(other?.clients?.retried)),
-            Cost(title: "lost writes", text: count(election.check?.lost), slot: election.check?.lost ?? 0 > 0 ? .bad : .ok, reference: count(other?.check?.lost)),
+            Cost(title: "failed test writes", text: count(election.clients?.failed),
+                 slot: election.clients?.failed ?? 0 > 0 ? .bad : .title),
+            Cost(title: "retried test writes", text: count(election.clients?.retried)),
+            Cost(title: "lost writes", text: count(election.check?.lost), slot: election.check?.lost ?? 0 > 0 ? .bad : .ok),
             Cost(title: "acknowledged and checked", text: count(election.check?.checked), slot: .dim),
         ]
         if election.votes > 0 { list.append(Cost(title: "votes", text: "\(election.votes) of \(election.voters)", slot: .dim)) }
@@ -161,10 +109,7 @@ extension ElectionsScreen {
         // Logs reach back for days.
         let hasOldOnes = elections.elections.first.map { elections.clock.since($0.lostAt) >= .minutes(24 * 60) } ?? false
         var columns: [Column<Election>] = [
-            Column("#", 4, rank: 0) { election in
-                let mark = state.bookmark == election.number ? Span(" ★", .accent) : state.compared == election.number ? Span(" ◂", .accent) : Span("")
-                return .spans([Span(String(election.number), .text, .bold), mark])
-            },
+            Column("#", 4, rank: 0) { .text(String($0.number), .text, .bold) },
             Column("WHEN", hasOldOnes ? 20 : 9, rank: 2) { election in
                 let at = election.lostAt
                 return .text(hasOldOnes ? Format.dayAndClock(at, zone: timeZone) : Format.clock(at, zone: timeZone), .dim)
@@ -191,7 +136,9 @@ extension ElectionsScreen {
             Column("LOST", 5, .right, rank: 7) { $0.cause == .firstLeader ? .empty : .text($0.check.map { String($0.lost) }, $0.check?.lost ?? 0 > 0 ? .bad : .dim) },
         ]
         if isLarge {
-            let phases = zip(Election.Phase.allCases, ["DETECT", "PRE-VOTE", "VOTE", "COMMIT"]).map { phase, title in Column<Election>(title, 9, .right, rank: 8) { exact($0.duration(phase), .dim) } }
+            let phases = zip(Election.Phase.allCases, ["DETECT", "PRE-VOTE", "VOTE", "COMMIT"]).map { phase, title in
+                Column<Election>(title, 9, .right, rank: 8) { $0.isSlowed ? .empty : exact($0.duration(phase), .dim) }
+            }
             columns.insert(contentsOf: phases, at: 4)
             columns.insert(Column("TERM", 9, rank: 9) { .text(($0.fromTerm.map { "\($0) → " } ?? "") + ($0.electedAt == nil ? "?" : "\($0.term)"), .dim) }, at: 2)
             columns.append(Column("RETRIED", 8, .right, rank: 9) { .text($0.clients.map { Format.count($0.retried) }, .dim) })

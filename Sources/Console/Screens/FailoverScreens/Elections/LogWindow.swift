@@ -2,11 +2,10 @@ import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckWidgets
 
-/// The log indexes that have a column in the picture. If the logs differ by more than fits, it keeps the ends and the
-/// commit points, and marks the gaps between them.
+/// The log indexes that have a column in the table of the nodes. It marks the gaps between them.
 struct LogWindow {
     /// Ascending.
-    private(set) var indexes: [UInt64] = []
+    let indexes: [UInt64]
     private let cellWidth: Int
     private let label: String
 
@@ -21,14 +20,7 @@ struct LogWindow {
         cellWidth = max(min("\(last)".count, Self.indexDigits), termDigits + 2)
         label = width >= 28 ? "LOG" : ""
         let count = min(24, max(0, width - label.count) / (cellWidth + 1))
-        let ends = frames.map(\.lastIndex).sorted(by: >)
-        let firstOpen = frames.filter { $0.commit < $0.lastIndex }.map { $0.commit + 1 }
-        let newest = (0..<UInt64(count)).filter { $0 < last }.map { last - $0 }
-        let wanted = [open].compactMap(\.self) + ends + firstOpen + frames.map(\.commit) + newest
-        for index in wanted where index > 0 && indexes.count < count && !indexes.contains(index) {
-            indexes.append(index)
-        }
-        indexes.sort()
+        indexes = picture.logIndexes(count: count, open: open)
     }
 
     var title: String {

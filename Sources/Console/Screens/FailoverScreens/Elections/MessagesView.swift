@@ -7,7 +7,7 @@ import QuarterdeckWidgets
 extension ElectionsScreen {
     /// The rows of the panel. Heartbeats are last, except that in a held picture they come before the ended messages.
     var orderedTraffic: [Transit] {
-        let all = elections.traffic(at: picture.at)
+        let all = state.scene.traffic
         var seen: Set<FrameMessage> = []
         let ended = all.filter { !$0.isOnTheWay && !($0.isRoutine && $0.fate == .arrived) }
             .filter { seen.insert($0.message).inserted }
@@ -39,7 +39,7 @@ extension ElectionsScreen {
             : moment == nil && timeMode == .normal ? "Messages appear in slow motion: S starts it." : "No message."
         drawList(
             &canvas, rect, .messages,
-            title: [Span("Messages", .title, .bold), Span(count > 0 ? " \(count) on the way" : "", .dim)],
+            title: [Span("Messages", .title, .bold)], right: count > 0 ? [Span("\(count) on the way", .dim)] : [],
             keys: canDrop && rect.columns >= 44 ? Self.marked(keys) : [],
             Table(state.traffic, columns, empty: [.text(empty, .dim, keys: ["S"])]))
     }

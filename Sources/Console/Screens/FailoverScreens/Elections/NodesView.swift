@@ -3,17 +3,16 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The picture: a row for each node, with its role, term, vote, timer and the end of its log.
+/// The nodes where the diagram does not fit: a row for each, with its role, term, vote, timer and the end of its log.
 extension ElectionsScreen {
     private typealias Node = ClusterPicture.Node
 
-    func drawNodes(_ canvas: inout Canvas, _ rect: Rect) {
+    func drawNodeTable(_ canvas: inout Canvas, _ rect: Rect) {
         var rect = rect
         // An enlarged panel shows the open entry below the nodes.
         if enlargedPanel != nil, state.entry != nil { drawDetail(&canvas, rect.takeBottom(5)) }
         let width = rect.content.columns
         var columns = nodeColumns(width: width)
-        var log: LogWindow?
         if picture.hasFrames {
             let used = columns.reduce(0) { $0 + $1.width + 1 }
             let window = LogWindow(picture, open: state.entry?.index, width: width - used)
@@ -21,23 +20,12 @@ extension ElectionsScreen {
                 Column(window.title, max(1, width - used), rank: 0, isFlexible: true) { node in
                     .spans(window.cells(of: node, open: node.id == selectedMember?.id ? state.entry : nil))
                 })
-            log = window
         } else {
             columns += indexColumns
         }
-        var title = [Span("Nodes", .title, .bold)]
-        if let moment, let shown {
-            title.append(
-                Span(" at \(Format.relative(elapsed(moment, in: shown))) of election \(shown.number)", .accent))
-        }
-        let legend =
-            log?.indexes.isEmpty == false && width >= 150 ? "a cell is an entry's term; [ ] is not committed" : nil
-        let right = legend.map { [Span($0, .faint)] } ?? []
-        let used = (tabbed(title, of: .nodes) + right).cellWidth
-        let keys = nodeKeys.map(Self.marked).first { used + $0.cellWidth + 6 <= width } ?? []
         let foot = nodesFoot.map(Self.marked)
         drawList(
-            &canvas, rect, .nodes, title: title, right: right, keys: keys,
+            &canvas, rect, .nodes, title: nodesTitle("Nodes"),
             hint: foot.first { $0.cellWidth <= width } ?? foot.last ?? [],
             Table(picture.nodes, columns, empty: [[Span(connectionText, .dim)]]))
     }
@@ -108,23 +96,6 @@ extension ElectionsScreen {
         return columns + [remark]
     }
 
-    /// The keys in the title, from the longest list to the shortest.
-    private var nodeKeys: [String] {
-        if moment != nil {
-            let play = state.playedTicks == nil ? "`p` play" : "`p` stop"
-            return ["\(play)  `Esc` back", play]
-        }
-        guard timeObstacle == nil, mode != .readOnly else { return picture.hasFrames ? ["`↵` entry"] : [] }
-        let onNode = "`T` fire timer  `O` kill  `E` write"
-        let time =
-            switch timeMode {
-            case .normal: "`S` slow motion  `F` hold"
-            case .slow: "`S` normal speed  `F` hold"
-            case .held, .stepping: "`A` step  `S` slow  `F` run"
-            }
-        return ["\(time)  \(onNode)  `↵` entry", "\(time)  \(onNode)", time, "`S` slow  `F` hold"]
-    }
-
     /// The row below the nodes, from the longest text to the shortest.
     private var nodesFoot: [String] {
         guard picture.hasFrames else {
@@ -135,13 +106,7 @@ extension ElectionsScreen {
                 "These members report terms and indexes, but no votes, timers or entries.", "Only terms and indexes.",
             ]
         }
-        let legend = "A cell of a log is an entry, and shows its term. [ ] is not committed."
-        guard moment == nil, experimentObstacle == nil else { return [legend, "[ ] is not committed."] }
-        if let advice { return advice.texts }
-        return [
-            "`e` guides you to a split vote, to a log that is too short to win, and to a write that disappears",
-            "`e` guides you: a split vote · a log too short to win · a vanishing write", "`e` guided experiments",
-        ]
+        return ["A cell of a log is an entry, and shows its term. [ ] is not committed.", "[ ] is not committed."]
     }
 
     /// Backticks mark the keys in a text.

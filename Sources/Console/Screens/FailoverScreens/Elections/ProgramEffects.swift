@@ -33,8 +33,15 @@ struct ProgramEffects: Sendable {
     var tracks: [Track] = []
     /// The failed calls of all programs, by the number of the election. nil: no program existed then.
     var failedCounts: [Int: Int?] = [:]
+    /// The end of the write that has waited longest, by the number of the election. Ledgers soon forget their calls.
+    var writeSteps: [Int: Election.Step] = [:]
     /// The longest name of any program. 0: there is no program.
     var nameWidth = 0
+
+    /// The names of the programs that had a call without an answer at a time.
+    func waitingPrograms(at time: Moment) -> Set<String> {
+        Set(tracks.filter { $0.waits.contains { $0.contains(min(time, at)) } }.map(\.impact.program.label))
+    }
 }
 
 extension ElectionsScreen {
@@ -55,11 +62,13 @@ extension ElectionsScreen {
         var effects = ProgramEffects(basis: basis, at: time)
         effects.nameWidth = programs.map(\.label.cellWidth).max() ?? 0
         effects.impacts = election.map { impacts(of: $0, on: programs) } ?? []
+        effects.writeSteps = state.effects.writeSteps.filter { world.elections.election($0.key) != nil }
+        if let election, let step = writeStep(of: election, programs) { effects.writeSteps[election.number] = step }
         let lanes =
             basis.isSelected ? effects.impacts : impacts(on: programs, during: time.earlier(by: .minutes(1))...time)
         effects.tracks = lanes.map { Self.track(of: $0, at: time) }
         for other in programs.isEmpty ? [] : world.elections.listed {
-            let age = time.since(other.end)
+            let age = world.elections.time.nodeTime(from: other.end, to: time)
             if age > Self.lateReportTime, let known = state.effects.failedCounts[other.number] {
                 effects.failedCounts.updateValue(known, forKey: other.number)
                 continue
@@ -71,11 +80,34 @@ extension ElectionsScreen {
         state.effects = effects
     }
 
+    /// The fate of a write that waited for the new leader. nil: no program had one, or it still waits.
+    private func writeStep(of election: Election, _ programs: [ClientProgram]) -> Election.Step? {
+        guard election.cause != .firstLeader, let electedAt = election.electedAt,
+            let last = world.elections.summary(of: election).last?.at
+        else { return nil }
+        let writes: [(name: String, call: CallRecord)] = programs.flatMap { program in
+            (program.report.calls + program.report.failedCalls)
+                .filter { ($0.revision > 0 || $0.doubt != nil) && $0.start < electedAt && $0.end > electedAt }
+                .map { (program.label, $0) }
+        }
+        guard let (name, call) = writes.min(by: { $0.call.start < $1.call.start }) else { return nil }
+        let wait: String = Format.span(world.elections.time.nodeTime(from: call.start, to: call.end))
+        let subject: String = "\(name)'s \(ClientText.safe(call.operation)) waited \(wait), and"
+        let at: Moment = max(last, call.end)
+        guard call.failure != nil else {
+            return Election.Step(at: at, glyph: "●", tone: .ok, text: "\(subject) is now committed")
+        }
+        let isWritten: Bool = call.revision > 0 || clients.finding(of: call)?.result == .written
+        let fate: String =
+            isWritten ? "written all the same" : ClientText.shortFate(of: call, clients.finding(of: call))
+        return Election.Step(at: at, glyph: "✕", tone: .warn, text: "\(subject) fails: \(fate)")
+    }
+
     private func impacts(of election: Election, on programs: [ClientProgram]) -> [ClientImpact] {
         guard election.cause != .firstLeader else { return [] }
         let time = world.now
         let lostAt = election.lostAt
-        let end = election.electedAt == nil ? time : election.end.later(by: Self.aftermath)
+        let end = election.electedAt == nil ? time : world.elections.time.moment(Self.aftermath, after: election.end)
         let recovery = (election.committedAt ?? election.electedAt) ?? time
         let lostAfter = election.record.lostAfter ?? lostAt
         let start = min(lostAfter, lostAt).earlier(by: .milliseconds(50))

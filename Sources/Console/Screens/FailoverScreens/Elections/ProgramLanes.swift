@@ -14,7 +14,7 @@ struct ProgramLane {
 /// The user's programs in the Elections view.
 extension ElectionsScreen {
     /// With fewer rows, a choice of some programs would hide more than it shows.
-    private static let rowsForSome = 5
+    private static let rowsForSome = 3
 
     /// Programs share one lane, unless there is room. Every program is in one of the lanes.
     func programLanes(rows: Int) -> [ProgramLane] {
@@ -28,8 +28,8 @@ extension ElectionsScreen {
 
     /// The room for the figures beside the lanes of one election.
     var figuresWidth: Int {
-        guard state.selection != nil, state.effects.nameWidth > 0, bodyRect.columns >= 78 else { return 0 }
-        return bodyRect.columns >= ElectionsLayout.wideColumns ? 34 : 26
+        guard state.selection != nil, state.effects.nameWidth > 0, timelineRect.columns >= 78 else { return 0 }
+        return timelineRect.columns >= ElectionsLayout.wideColumns ? 34 : 26
     }
 
     /// A lane of several programs shows the worst sign of each moment.
@@ -50,7 +50,7 @@ extension ElectionsScreen {
         // The answer to one program does not interrupt the wait of another.
         for wait in waits {
             let isWide = axis.column(of: wait.lowerBound) != axis.column(of: wait.upperBound)
-            if isWide || wait.upperBound >= min(end, derivedAt) { fill(wait.lowerBound, wait.upperBound, "╌", .warn) }
+            if isWide || wait.upperBound >= min(end, derivedAt) { fill(wait.lowerBound, wait.upperBound, "~", .warn) }
         }
         // In the live timeline no text names the absent program, so a shared lane would accuse all of them.
         let showsAbsences = lane.tracks.count == 1 || state.selection != nil
@@ -61,7 +61,7 @@ extension ElectionsScreen {
             if let column = axis.column(of: failure) { canvas.glyph("✕", column, row, .ink(.bad, .bold)) }
         }
         let width = figuresWidth - 2
-        guard width > 0, shown?.isSlowed == false else { return }
+        guard width > 0 else { return }
         let impacts = lane.tracks.map(\.impact)
         let texts = Self.figures(of: impacts)
         let text = texts.first { $0.cellWidth <= width } ?? texts[texts.count - 1]

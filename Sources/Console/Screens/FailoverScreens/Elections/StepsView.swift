@@ -5,7 +5,9 @@ import QuarterdeckWidgets
 
 /// The steps of the election that is shown.
 extension ElectionsScreen {
-    func steps(of election: Election) -> [Election.Step] { world.elections.summary(of: election) }
+    func steps(of election: Election) -> [Election.Step] {
+        world.elections.summary(of: election) + [state.effects.writeSteps[election.number]].compactMap(\.self)
+    }
 
     func drawSteps(_ canvas: inout Canvas, _ rect: Rect) {
         let election = shown
@@ -29,6 +31,27 @@ extension ElectionsScreen {
             table)
         guard hasRoom, let text = gap?.first(where: { $0.cellWidth <= width }) else { return }
         canvas.text(text, rect.column + Rect.marginColumns, rect.row + steps.count + 1, width: width, .ink(.dim))
+    }
+
+    /// Takes the last rows of a panel for the newest steps up to the picture's moment. They end with the win, and the
+    /// write that waited for it.
+    /// - Parameter leaving: the rows that the panel needs for itself.
+    func drawLastSteps(_ canvas: inout Canvas, from inside: inout Rect, leaving: Int) {
+        guard let election = state.selection != nil ? shown : state.scene.election, election.cause != .firstLeader,
+            inside.rows > leaving
+        else { return }
+        let all: [Election.Step] = steps(of: election)
+        let last: Int = state.step ?? all.lastIndex { $0.glyph == "♛" } ?? all.count - 1
+        let place: Rect = inside.takeBottom(inside.rows - leaving)
+        var shown: [Election.Step] = Array(all.prefix(last + 1))
+        let write: Election.Step? = state.step == nil ? state.effects.writeSteps[election.number] : nil
+        if let write, shown.last != write { shown.append(write) }
+        // The pre-votes that led to a vote go first, and then the oldest steps. The cause yields only to a write.
+        while shown.count > place.rows {
+            let preVote: Int? = shown.dropLast().firstIndex { $0.glyph == "◌" }
+            shown.remove(at: preVote ?? (place.rows > (write == nil ? 2 : 4) ? 1 : 0))
+        }
+        canvas.list(stepTable(shown, of: election), ListCursor(isPage: true), place)
     }
 
     /// Says how much of the logs was read, so that an unread one does not look like a quiet night.

@@ -8,21 +8,25 @@ import QuarterdeckWidgets
 extension ElectionsScreen {
     // MARK: Time and columns
 
+    /// Also while another panel has the window.
+    var timelineRect: Rect { layout[.timeline].isEmpty ? bodyRect : layout[.timeline] }
+
     private var labelWidth: Int {
-        let isWide = bodyRect.columns >= ElectionsLayout.wideColumns
-        // The lane that programs share is called `12 programs`.
-        let programs = state.effects.nameWidth > 0 ? max(11, state.effects.nameWidth) : 0
-        let longest = max(programs, world.elections.lanes.map(\.name.cellWidth).max() ?? 0)
-        return max(isWide ? 12 : 9, min(16, longest) + (programs > 0 && !isWide ? 1 : 2))
+        // The lane that programs share is called `12 programs`, and the console's own `test writes`.
+        min(16, max(11, state.effects.nameWidth, world.elections.lanes.map(\.name.cellWidth).max() ?? 0)) + 1
     }
+
+    /// The times have a row only if the lanes leave one.
+    private var hasTimes: Bool { timelineRect.content.rows > world.elections.lanes.count + 1 }
 
     /// The place of the lanes.
     var timelinePlot: Rect {
-        let inside = layout[.timeline].content
-        return Rect(column: inside.column + labelWidth, row: inside.row + 1, columns: timelineWidth, rows: inside.rows - 1)
+        let (inside, head) = (timelineRect.content, hasTimes ? 1 : 0)
+        return Rect(
+            column: inside.column + labelWidth, row: inside.row + head, columns: timelineWidth, rows: inside.rows - head)
     }
 
-    var timelineWidth: Int { max(1, bodyRect.content.columns - labelWidth - figuresWidth) }
+    var timelineWidth: Int { max(1, timelineRect.content.columns - labelWidth - figuresWidth) }
 
     var timelineAxis: TimeAxis {
         let plot = timelinePlot
@@ -49,25 +53,34 @@ extension ElectionsScreen {
         let recording = recordingPath.map { [Span("● recording \(Format.fittedTail($0, 30))", .bad)] }
         // The labels of a slowed election have the nodes' time, which does not pass evenly.
         let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(Self.text(of: step.microseconds))"
-        let inside = canvas.panel(
-            rect, isFocused: panel == .timeline, title: [Span(title, .title, .bold)],
-            right: recording ?? [Span(scale, .dim)], keys: recording == nil ? keys : [])
-        guard inside.rows > 2, axis.columns > 10 else { return }
+        // The row of tabs leaves room for one fact, and the lower border has the legend.
+        let isTab: Bool = layout.tabs.contains(.timeline)
+        let facts: [Span] = recording ?? [Span(isTab && hasTimes ? title : scale, .dim)]
+        let hasKeys: Bool =
+            recording == nil && !isTab && title.cellWidth + (facts + keys).cellWidth + 10 <= rect.columns
+        var inside = canvas.panel(
+            rect, isFocused: panel == .timeline,
+            title: tabbed([Span(isTab ? "Time" : title, .title, .bold)], of: .timeline), right: facts,
+            keys: hasKeys ? keys : [])
+        if isTab { drawLastSteps(&canvas, from: &inside, leaving: elections.lanes.count + 2) }
+        guard inside.rows > 0, axis.columns > 10 else { return }
         guard !elections.lanes.isEmpty else { return drawPlaceholder(&canvas, inside, connectionText) }
         canvas.columnButtons(plot) { column in
             let time = axis.time(of: column).later(by: state.perColumn / 2)
             return Self.button { $0.selectStep(near: time) }
         }
         let cursor = cursorPlace(axis)
-        drawLabels(&canvas, axis, inside.row, besides: cursor?.label)
-        var row = inside.row + 1
+        if hasTimes { drawLabels(&canvas, axis, inside.row, besides: cursor?.label) }
+        var row = plot.row
         for lane in elections.lanes where row < inside.endRow {
             let isLeader = lane.state(at: min(axis.end, elections.clock)) == .leader
             canvas.text(lane.name, inside.column, row, width: labelWidth - 1, .ink(.text, isLeader ? .bold : []))
             canvas.lane(lane, axis, row, until: elections.clock)
             row += 1
         }
-        drawMarks(&canvas, axis, plot)
+        var drawn = plot
+        let nodeRows: Rect = drawn.takeTop(row - plot.row)
+        drawMarks(&canvas, axis, nodeRows)
         func next(_ title: String, _ draw: (inout Canvas, Int) -> Void) {
             guard row < inside.endRow else { return }
             canvas.text(title, inside.column, row, width: labelWidth - 1, .ink(.text))
@@ -79,14 +92,14 @@ extension ElectionsScreen {
         if lanes.isEmpty || isCanaryOn || hasOwnWrites(axis) {
             next(writer(from: axis.start, to: axis.end).label) { drawClients(&$0, axis, $1) }
         }
-        let isLarge = SizeClass(bodyRect) == .large
-        if isLarge, inside.endRow - row >= 6 {
+        nameSigns(&canvas, nodes: nodeRows, callers: drawn.takeTop(row - nodeRows.endRow), below: rect)
+        if inside.endRow - row >= 6 {
             next("heartbeats") { drawHeartbeats(&$0, axis, $1) }
             next("term") { drawTerms(&$0, axis, $1) }
         }
         if let cursor {
             canvas.background(Rect(column: cursor.column, row: inside.row, columns: 1, rows: row - inside.row), .select)
-            canvas.text(cursor.text, cursor.label.lowerBound, inside.row, .ink(.accent, .bold))
+            if hasTimes { canvas.text(cursor.text, cursor.label.lowerBound, inside.row, .ink(.accent, .bold)) }
         }
         if inside.endRow - row >= 4 { row += 1 }
         let rest = Rect(column: inside.column, row: row, columns: inside.columns, rows: inside.endRow - row)
@@ -98,7 +111,6 @@ extension ElectionsScreen {
         } else if elections.elections.last.map({ $0.cause == .firstLeader }) ?? true {
             canvas.spans(invitation, rest.column, rest.row, width: rest.columns)
         }
-        if isLarge, rest.rows > 3 { drawLegend(&canvas, Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)) }
     }
 
     var invitation: [Span] {
@@ -172,7 +184,9 @@ extension ElectionsScreen {
         }
         for mark in elections.marks where !mark.fault.isShownByNodeState {
             for node in mark.fault.nodes {
-                if let position = place(node, mark.at) { canvas.glyph(mark.isOn ? "▲" : "▽", position.column, position.row, .ink(mark.isOn ? .warn : .ok, .bold)) }
+                if let position = place(node, mark.at), position.row < plot.endRow {
+                    canvas.glyph(mark.isOn ? "▲" : "▽", position.column, position.row, .ink(mark.isOn ? .warn : .ok, .bold))
+                }
             }
         }
         for vote in elections.votes {
@@ -210,7 +224,7 @@ extension ElectionsScreen {
     enum Writer {
         case canary, workload, both
 
-        var label: String { self == .workload ? "workload" : "canary" }
+        var label: String { self == .workload ? "workload" : "test writes" }
     }
 
     func writer(from: Moment, to: Moment) -> Writer {
@@ -223,8 +237,6 @@ extension ElectionsScreen {
     private func hasOwnWrites(_ axis: TimeAxis) -> Bool {
         writer(from: axis.start, to: axis.end) != .canary || !elections.writes[from: axis.start, to: axis.end].isEmpty
     }
-
-    func writer(of election: Election) -> Writer { writer(from: election.lostAt, to: election.end.later(by: .milliseconds(1))) }
 
     /// A time in which no client got an answer.
     private func gap(of election: Election) -> (from: Moment, to: Moment)? {
@@ -241,8 +253,8 @@ extension ElectionsScreen {
         let load = workload.samples(from: axis.start, to: axis.end)
         guard !writes.isEmpty || !load.isEmpty else {
             let way =
-                mode == .readOnly || isCanaryOn || state.layoutKind == .closeUp
-                ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts test writes to measure outages", .dim)]
+                mode == .readOnly || isCanaryOn || timeMode != .normal
+                ? [] : [Span("  ", .dim), Span("C", .key, .bold), Span(" starts them, to measure outages", .dim)]
             canvas.spans([Span(isCanaryOn ? "no writes in this time" : "off", .faint)] + way, axis.column, row, width: axis.columns)
             return
         }
@@ -254,7 +266,7 @@ extension ElectionsScreen {
         var labels: [(text: String, column: Int)] = []
         for election in elections.listed {
             guard let gap = gap(of: election), let columns = axis.columns(from: gap.from, to: gap.to) else { continue }
-            for column in columns { canvas.glyph("╌", column, row, .ink(.warn)) }
+            for column in columns { canvas.glyph("~", column, row, .ink(.warn)) }
             let text = " no writes for \(Format.exact(gap.to.since(gap.from))) "
             let margin = (columns.count - text.cellWidth) / 2
             if margin >= 2, !election.isSlowed { labels.append((text, columns.lowerBound + margin)) }
@@ -313,21 +325,6 @@ extension ElectionsScreen {
         case .detect: .warn
         case .preVote, .vote: .candidate
         case .firstCommit: .series1
-        }
-    }
-
-    private func drawLegend(_ canvas: inout Canvas, _ rect: Rect) {
-        var parts: [(String, Slot, String)] = [
-            ("━", .leader, "leader"), ("─", .follower, "follower"), ("◌", .candidate, "pre-vote"), ("╌", .candidate, "candidate"), ("♛", .leader, "elected"),
-            ("◃", .candidate, "would vote"),
-            ("◂", .ok, "vote"), ("✕", .down, "kill, failed write"), ("╎", .faint, "down"), ("▲", .warn, "fault on"), ("▽", .ok, "off"), ("‖", .warn, "paused"),
-            ("≠", .warn, "isolated"), ("?", .warn, "silent program"),
-        ]
-        for (glyph, slot, text) in elections.rareStates { parts.insert((glyph, slot, text), at: 2) }
-        var x = rect.column
-        for (glyph, slot, text) in parts {
-            guard x + text.cellWidth + 2 <= rect.endColumn else { break }
-            x += canvas.spans([Span(glyph, slot), Span(" \(text)   ", .faint)], x, rect.row)
         }
     }
 }

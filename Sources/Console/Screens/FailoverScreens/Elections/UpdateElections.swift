@@ -7,41 +7,33 @@ import QuarterdeckWidgets
 /// What only the Elections screen does.
 enum ElectionsVerb: ScreenVerb {
     case zoomIn, zoomOut, earlier, later, hold
-    case bookmark, compare, export, record
-    case killLeader, pauseLeader, cutOffLeader, restartDown, moveLeader, canary
-    case play, experiment, slowMotion, holdTime, stepTime, dropMessage, fireTimer, killNode, writeEntry
+    case export, record, canary
+    case play, holdTime, stepTime, dropMessage, fireTimer, writeEntry
 }
 
 extension ElectionsScreen {
-    // MARK: Who is meant
-
-    var downMembers: [MemberState] {
-        cluster.members.filter { condition(of: $0) == .down }
-    }
-
-    var pausedMember: MemberState? { cluster.members.first(where: \.isPaused) }
-    var isolatedMember: MemberState? { cluster.members.first(where: \.isCutOff) }
-
-    /// Who leadership would be handed to: the follower with the longest log.
-    var heir: MemberState? {
-        cluster.members.filter { $0.role == .follower && $0.isUp && [.follower, .noLeader].contains(condition(of: $0)) }.max { ($0.lastIndex ?? $0.applied ?? 0) < ($1.lastIndex ?? $1.applied ?? 0) }
-    }
-
     mutating func perform(_ verb: Verb) {
+        guard !endsReplay(verb, isPast: moment != nil) else { return follow() }
         // An election that has just ended gives way to the present, unless the key is about it.
         if state.passing != nil, verb == .open && panel == .nodes || state.entry != nil { follow() }
         state.passing = nil
         switch verb {
-        case .left: if let entry = state.entry { openEntry(near: entry.index - 1) } else { pan(-1) }
-        case .right: if let entry = state.entry { openEntry(near: entry.index + 1) } else { pan(1) }
+        case .left, .right: move(verb == .left ? -1 : 1)
         case .open where panel == .nodes: if state.entry == nil { openEntry() } else { state.entry = nil }
         case .open where panel == .messages || panel == .votes: break
         case .open:
             if panel == .elections { panel = .steps }
             show(shown)
-        case .healAll:
-            healAll(isGuided: state.experiment != nil)
+        case .healAll, .slowMotion:
+            // Back at normal speed, the story of the slowed election is still the news.
+            if verb == .slowMotion, timeMode == .slow, shown?.isSlowed == true { state.passed = nil }
+            performOnNode(verb)
             follow()
+        case _ where verb.nodeAct.takesNode:
+            performOnNode(verb)
+            follow()
+            // The one panel of a small window shows what follows.
+            if isSmall, chosenMember == nil, timeMode == .normal { panel = .steps }
         case .own(let own): if let verb = own.verb as? ElectionsVerb { perform(verb) }
         // The timeline and the costs are about the steps, too.
         default: if state.steps.move(verb) { moved(in: .steps) }
@@ -55,13 +47,6 @@ extension ElectionsScreen {
         case .earlier: selectElection(1)
         case .later: selectElection(-1)
         case .hold: if state.right == nil { state.right = elections.clock } else { follow() }
-        case .bookmark:
-            guard let number = shown?.number else { return }
-            state.bookmark = state.bookmark == number ? nil : number
-            say(
-                state.bookmark == nil ? "bookmark removed" : "election \(number) is marked: c compares another with it",
-                .dim)
-        case .compare: compare()
         case .export:
             let count = Format.plural(Int64(elections.elections.count), "election")
             overlay = Form(file: "~/elections-\(clockDigits).json", title: "Export elections", hint: "JSON: \(count) with phases, steps and cost; an existing file is not overwritten") { model, path in
@@ -76,40 +61,12 @@ extension ElectionsScreen {
             overlay = Form(file: "~/quarterdeck-\(clockDigits).jsonl", title: "Record this session", hint: "everything from now on, for quarterdeck replay; r again ends it", action: "starts it") { model, path in
                 model.send(Errand("recording", receipt: "recording") { .record($0, path: path) })
             }
-        case .killLeader:
-            guard let leader = cluster.leader else { return }
-            strike("kill", .kill(leader.id), leader)
-            awaitElection()
-        case .pauseLeader:
-            follow()
-            if let paused = pausedMember { return release("resume", .pause(paused.id), paused) }
-            guard let leader = cluster.leader else { return }
-            strike("pause", .pause(leader.id), leader)
-            awaitElection()
-        case .cutOffLeader:
-            follow()
-            if let isolated = isolatedMember { return release("rejoin", .isolate(isolated.id), isolated) }
-            guard let leader = cluster.leader else { return }
-            strike("isolate", .isolate(leader.id), leader)
-            awaitElection()
-        case .restartDown:
-            for member in downMembers { restart(member) }
-            follow()
-        case .moveLeader:
-            guard let heir else { return }
-            handLeadership(to: heir)
-            if overlay == nil { awaitElection() }
         case .canary:
-            if !isCanaryOn, cluster.kind == .attached { askToWrite("canary", "It writes one small key of its own many times a second,") { $0.switchCanary() } } else { switchCanary() }
-        case .play, .experiment, .slowMotion, .holdTime, .stepTime, .dropMessage, .fireTimer, .killNode, .writeEntry:
-            performInPicture(verb)
+            guard !isCanaryOn, cluster.kind == .attached else { return switchCanary() }
+            let effect: String = "They write one small key of their own many times a second,"
+            askToWrite("test writes", effect) { $0.switchCanary() }
+        case .play, .holdTime, .stepTime, .dropMessage, .fireTimer, .writeEntry: performInPicture(verb)
         }
-    }
-
-    /// After an act that ends the term of the leader. In the close-up, the next keys act on the nodes.
-    private mutating func awaitElection() {
-        follow()
-        if layoutKind == .story { panel = .steps }
     }
 
     // MARK: Moving
@@ -119,22 +76,24 @@ extension ElectionsScreen {
             settlePicture()
             settleEffects()
         }
-        if state.step == nil { state.isReplaying = false }
+        followLeader()
         state.list.show(elections.listed.map(\.number))
         guard let shown else { return }
         state.list.select(shown.number)
-        let count = self.steps(of: shown).count
+        let steps: [Election.Step] = self.steps(of: shown)
+        let count: Int = steps.count
         state.mostSteps = max(state.mostSteps, count)
-        // The newest step is in sight while an election is under way, and in the few rows of the close-up.
-        let showsNewest = shown.electedAt == nil || layoutKind == .closeUp && panel != .steps
-        state.steps.resize(to: count, selecting: state.step ?? (showsNewest ? count - 1 : 0))
+        // The newest step is in sight while an election is under way, and then the win. ↓ begins at the first step.
+        let newest: Int = steps.lastIndex { $0.glyph == "♛" } ?? count - 1
+        let showsNewest = shown.electedAt == nil || panel != .steps && panel != .timeline
+        state.steps.resize(to: count, selecting: state.step ?? (showsNewest ? newest : 0))
     }
 
     mutating func moved(in panel: Panel) {
         if panel == .nodes, let entry = state.entry { openEntry(near: entry.index) }
         guard panel != .nodes, panel != .messages else { return }
         state.passing = nil
-        state.playedTicks = nil
+        console.electionReplay = nil
         if panel == .elections {
             // Above the newest: back to now.
             if state.list.beyond < 0 { return follow() }
@@ -152,7 +111,7 @@ extension ElectionsScreen {
     }
 
     private mutating func selectElection(_ rows: Int) {
-        if [.nodes, .messages, .votes].contains(panel) { panel = .steps }
+        if [.nodes, .messages, .votes].contains(panel) { panel = layout.tabs.contains(.timeline) ? .timeline : .steps }
         // The newest election is shown already, but its row has no mark in the other panels.
         if state.selection == nil, rows > 0, panel != .elections { return show(shown) }
         state.list.cursor.move(by: rows)
@@ -182,8 +141,6 @@ extension ElectionsScreen {
         else { return }
         show(last)
         (state.passing, state.passed) = (last.number, last.number)
-        // A lesson says what to look at.
-        if layoutKind == .story, panel == .nodes, world.lesson?.isLesson != true { panel = .steps }
     }
 
     /// Puts an election into the timeline, as large as it fits.
@@ -207,8 +164,16 @@ extension ElectionsScreen {
         state.selection = nil
         state.passing = nil
         state.step = nil
-        state.playedTicks = nil
-        state.isReplaying = false
+        console.electionReplay = nil
+    }
+
+    mutating func leave() { console.electionReplay = nil }
+
+    /// Among the entries of a log, the boxes of the diagram, or the times of the timeline.
+    private mutating func move(_ direction: Int) {
+        if let entry = state.entry { return openEntry(near: direction < 0 ? entry.index - 1 : entry.index + 1) }
+        guard panel == .nodes, let places = diagramLayout else { return pan(Int64(direction)) }
+        selectNeighbour(direction, in: places)
     }
 
     private mutating func pan(_ direction: Int64) {
@@ -238,26 +203,10 @@ extension ElectionsScreen {
         state.right = focus.later(by: right.since(focus).scaled(by: state.perColumn, over: before))
     }
 
-    private mutating func compare() {
-        if state.compared != nil {
-            state.compared = nil
-            say("compared with the median of all", .dim)
-            return
-        }
-        guard let shown = shown else { return }
-        if let mark = state.bookmark, mark != shown.number, elections.election(mark) != nil {
-            state.compared = mark
-        } else {
-            state.compared = elections.elections.last { $0.number != shown.number && $0.number < shown.number }?.number ?? elections.elections.first { $0.number != shown.number }?.number
-        }
-        if state.selection == nil { state.selection = shown.number }
-    }
-
     /// One step back inside the view; false when there is none.
     mutating func stepBack() -> Bool {
-        if state.compared != nil { state.compared = nil; return true }
         if state.entry.take() != nil { return true }
-        state.playedTicks = nil
+        console.electionReplay = nil
         if state.step != nil {
             state.step = nil
             return true
@@ -267,7 +216,6 @@ extension ElectionsScreen {
             panel = .nodes
             return true
         }
-        if state.experiment.take() != nil { return true }
         return false
     }
 

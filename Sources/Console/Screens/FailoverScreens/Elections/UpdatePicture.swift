@@ -6,60 +6,58 @@ import QuarterdeckWidgets
 
 /// The moment of the picture, its open entry, the replay of an election, and the keys of slow motion.
 extension ElectionsScreen {
-    var picture: ClusterPicture { state.picture }
-    var pictureText: PictureText { PictureText(state.picture, state.ballots, in: elections) }
+    var picture: ClusterPicture { state.scene.picture }
+    var pictureText: PictureText { PictureText(picture, state.scene.ballots, in: elections) }
     var isHeld: Bool { timeMode == .held || timeMode == .stepping }
 
     // MARK: The moment
 
     /// The time that the picture shows. nil: the present.
     var moment: Moment? {
-        guard let step = state.step, let election = shown else { return nil }
+        if let played = console.electionReplay { return played.moment }
+        guard let election = shown else { return nil }
+        // The picture belongs to the election that the lanes show.
+        guard let step = state.step else { return election.number == elections.newest?.number ? nil : election.end }
         let steps = self.steps(of: election)
         guard steps.indices.contains(step) else { return nil }
-        guard let ticks = state.playedTicks else { return StepPlayer.end(of: step, in: steps) }
-        return StepPlayer(step: step, ticks: ticks).moment(in: steps)
+        // A step of several nodes is complete with the last one, unless the next step comes first.
+        let limit: Moment = step + 1 < steps.count ? steps[step + 1].at.justBefore : .distantFuture
+        return max(steps[step].at, min(steps[step].lastAt ?? .distantPast, limit))
     }
 
-    var isAnimated: Bool { state.playedTicks != nil }
+    var isAnimated: Bool { console.electionReplay != nil }
 
+    /// The last step stays selected.
     mutating func animate() {
-        guard let ticks = state.playedTicks else { return }
-        let steps = shown.map { self.steps(of: $0) } ?? []
-        // The last step stays selected, so it needs no time of its own.
-        guard let step = state.step, step + 1 < steps.count,
-            let next = StepPlayer(step: step, ticks: ticks).next(in: steps)
-        else { return state.playedTicks = nil }
-        if next.step != step { state.step = next.step }
-        state.playedTicks = next.ticks
+        guard var played = console.electionReplay, let election = shown else { return }
+        console.electionReplay = played.advance() && election.number == played.election ? played : nil
+        state.step = steps(of: election).lastIndex { $0.at <= played.moment }
     }
 
     /// Plays the election from the selected step, or from its start.
     mutating func switchPlay() {
-        guard state.playedTicks == nil, let election = shown else { return state.playedTicks = nil }
+        guard !isAnimated, let election = shown else { return console.electionReplay = nil }
         if state.step.map({ $0 + 1 >= self.steps(of: election).count }) ?? true { state.step = 0 }
         moved(in: .steps)
-        state.playedTicks = 0
-        state.isReplaying = elections.hasFrames(at: election.lostAt)
-        panel = isSmall && state.isReplaying ? .nodes : .steps
+        console.electionReplay = ElectionReplay(election, from: state.step ?? 0, in: elections)
+        let showsNodes: Bool = isSmall && elections.hasFrames(at: election.lostAt)
+        panel = showsNodes ? .nodes : layout.tabs.contains(.timeline) && panel != .steps ? .timeline : .steps
     }
 
     mutating func settlePicture() {
         let moment = moment
-        state.picture = elections.picture(at: moment ?? elections.present)
-        if moment == nil { state.picture.complete(from: cluster, samples: samples) }
-        let text = pictureText
-        let recent = elections.elections.last.flatMap { $0.cause != .firstLeader && text.isNews($0.end) ? $0 : nil }
+        let recent = elections.elections.last.flatMap { last -> Election? in
+            let age: TimeSpan = elections.time.nodeTime(from: last.end, to: elections.present)
+            return last.cause != .firstLeader && age < PictureText.newsTime ? last : nil
+        }
         let election = state.selection == nil ? elections.pending ?? recent : shown
-        state.ballots = election.map { elections.ballots(of: $0, in: picture) } ?? []
-        settleFocus()
-        state.traffic = state.layoutKind == .closeUp && (moment != nil || timeMode != .normal) ? orderedTraffic : []
+        state.scene = ElectionScene(of: election, at: moment, in: world)
+        state.scene.waitingPrograms = state.effects.waitingPrograms(at: picture.at)
+        state.traffic = moment != nil || timeMode != .normal ? orderedTraffic : []
         state.messages.show(state.traffic.enumerated().map { $1.flight ?? .max - UInt64($0) }, at: now)
         if panel != .messages { state.messages.cursor.select(0) }
         state.messages.cursor.isUnmarked = panel != .messages && (moment != nil || !isHeld)
         settleSpeed()
-        settleExperiment()
-        announceGuide(state.experiment != nil)
     }
 
     /// In slow motion the timeline shows more time, so that a failover still fits.
@@ -86,26 +84,17 @@ extension ElectionsScreen {
     // MARK: Slow motion
 
     mutating func performInPicture(_ verb: ElectionsVerb) {
-        // Back at normal speed, the steps of the slowed election are the news.
-        let showsSteps = verb == .slowMotion && timeMode == .slow && state.experiment == nil && shown?.isSlowed == true
         switch verb {
         case .play: return switchPlay()
-        case .experiment: return nextExperiment()
-        case .slowMotion: switchSlowMotion()
         case .holdTime: changeTime(!isHeld ? .hold : state.runsSlowly ? .slow : .normal)
         case .stepTime: changeTime(.step)
         case .dropMessage: if let flight = selectedMessage?.flight { changeTime(.drop(flight)) }
         case .fireTimer: if let member = selectedMember { changeTime(.fireTimer(member.id)) }
-        case .killNode: if let member = selectedMember { strike("kill", .kill(member.id), member) }
         case .writeEntry: if let member = selectedMember { write(through: member) }
         default: break
         }
         follow()
-        if showsSteps {
-            (panel, state.passed) = (.steps, nil)
-        } else if panel != .messages {
-            panel = .nodes
-        }
+        if panel != .messages { panel = .nodes }
     }
 
     private mutating func write(through member: MemberState) {
@@ -113,7 +102,7 @@ extension ElectionsScreen {
     }
 }
 
-/// One write that only this node gets. Its failure is what an experiment expects.
+/// One write that only this node gets. It may well stay without an answer.
 private struct WriteThrough: Request {
     var node: MemberID
     var name: String

@@ -69,7 +69,7 @@ extension WatchScreen {
             hint: "close", rank: 23, menu: 9, obstacle: \.watchObstacle),
         action(
             WatchVerb.own, "own-writes", "Show own writes",
-            "Show or hide the writes of this console's canary and workload.", keys: ["i"], in: .watch, menu: 18,
+            "Show or hide this console's test writes and those of its workload.", keys: ["i"], in: .watch, menu: 18,
             obstacle: \.watchObstacle,
             states: .toggle(
                 { $0.state.selected?.selection.showsOwn == true }, "they are", on: ("shown", ""),

@@ -39,6 +39,8 @@ package struct CatalogueEntry: Sendable {
     fileprivate var check: @Sendable (ActionScope) -> Obstacle?
 
     package var changes: Bool { change != .nothing }
+    /// The menu has it only for typed words: it repeats a key without the selection, or belongs to no view.
+    package var isOnlyTyped: Bool { keys.isEmpty && (verb != verb.nodeAct || context.screen == nil) }
     package var isUndo: Bool { commonName == "undo" }
 
     package var isMove: Bool {

@@ -6,9 +6,11 @@ package enum Verb: Hashable, ActionVerb {
     case reverse, copyRow
     case filter, palette, help, enlarge, shrink
     case refresh, redraw, suspend, saveScreen, quit
-    /// On the selected node, from every screen that lists nodes.
+    /// On the nodes that `targets(of:)` names, from every screen that lists nodes.
     case kill, restart, pause, isolate, lead, copyEndpoint
-    case workload, workloadSettings, healAll
+    /// One of these, as if the user had not selected a node.
+    indirect case ignoringChoice(Verb)
+    case workload, workloadSettings, healAll, slowMotion
     case shop
     case replay(ReplayVerb)
     case lesson(LessonVerb)
@@ -22,7 +24,7 @@ package enum ReplayVerb: Hashable, Sendable {
     case previousEvent, nextEvent, previousElection, nextElection, time, present
 }
 
-package enum LessonVerb: Hashable, Sendable { case next, back, again, text, learn }
+package enum LessonVerb: Hashable, Sendable { case next, back, again, text, learn, experiments }
 
 package protocol ActionVerb: Sendable {
     var asVerb: Verb { get }

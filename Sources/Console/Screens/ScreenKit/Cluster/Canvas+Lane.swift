@@ -9,14 +9,18 @@ extension Canvas {
         let changes = lane.changes(from: axis.start, to: min(end, axis.end))
         var next = 0
         var state: MemberCondition?
+        var lastKnown: MemberCondition?
         for column in axis.column..<axis.endColumn where axis.time(of: column) <= end {
             let stop = axis.time(of: column + 1)
             var entered: [MemberCondition] = []
             while next < changes.count, changes[next].at < stop {
                 // A leader that was out of sight and still reports that role has not won an election.
-                let isBack = changes[next].state == .leader && [.cutOff, .paused, .hung, .unreachable].contains(state)
+                let isBack =
+                    changes[next].state == .leader
+                    && [.cutOff, .paused, .hung, .unreachable, .leader].contains(lastKnown)
                 if changes[next].at > axis.start, state != nil, !isBack { entered.append(changes[next].state) }
                 state = changes[next].state
+                if state != .unknown { lastKnown = state }
                 next += 1
             }
             guard let state else { continue }

@@ -67,7 +67,7 @@ extension ClusterReader {
         return Sentence(line: Self.line(of: worst), facts: [way], next: below)
     }
 
-    /// Programs keep their own clocks, so slow motion makes their calls time out. Only Clients lists those troubles.
+    /// A user's programs keep their own clocks, so their calls time out in slow motion. Only Clients lists that.
     package var headlineTroubles: [ClientTrouble] {
         let time = elections.time
         return clientTroubles.filter { trouble in

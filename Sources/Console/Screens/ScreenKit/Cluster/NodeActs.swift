@@ -19,17 +19,16 @@ extension ConsoleUser {
             }
         case .workloadSettings: overlay = Form(WorkloadForm(workload.settings, isOn: workload.isOn))
         case .healAll: healAll()
-        default: if let selectedMember { perform(verb, on: selectedMember) }
+        case .slowMotion: switchSlowMotion()
+        case .copyEndpoint: if let selectedMember { send(.copy(selectedMember.endpoint)) }
+        default: for member in targets(of: verb) { perform(verb.nodeAct, on: member) }
         }
     }
 
-    private mutating func perform(_ verb: Verb, on member: MemberState) {
+    package mutating func perform(_ verb: Verb, on member: MemberState) {
         switch verb {
-        case .copyEndpoint: send(.copy(member.endpoint))
         case .kill: strike("kill", .kill(member.id), member)
-        case .restart:
-            let down = cluster.members.first { condition(of: $0) == .down }
-            if let down, member.isUp { overlay = RestartChoice(down: down, selected: member) } else { restart(member) }
+        case .restart: restart(member)
         case .pause: if member.isPaused { release("resume", .pause(member.id), member) } else { strike("pause", .pause(member.id), member) }
         case .isolate: if member.isCutOff { release("rejoin", .isolate(member.id), member) } else { strike("isolate", .isolate(member.id), member) }
         case .lead: handLeadership(to: member)
@@ -71,11 +70,11 @@ extension ConsoleUser {
         !faults.isEmpty || verdict.members.contains { $0.basis.source == .owner && $0.isMissing }
     }
 
-    /// Ends every fault, and returns the nodes' time to normal speed. Lessons and guides heal in slow motion to show
-    /// how the nodes recover, so there it only releases a held time.
-    package mutating func healAll(isGuided: Bool = false) {
+    /// Ends every fault, and returns the nodes' time to normal speed. Lessons heal in slow motion to show how the
+    /// nodes recover, so there it only releases a held time.
+    package mutating func healAll() {
         let mode = elections.time.now.mode
-        let staysSlow = (isGuided || world.lesson != nil) && needsHealing
+        let staysSlow = world.lesson != nil && needsHealing
         if mode != .normal, mode != .slow || !staysSlow {
             let act = staysSlow ? "slow motion" : "normal speed"
             send(Errand(act, receipt: act) { .time($0, staysSlow ? .slow : .normal) })
@@ -93,7 +92,8 @@ extension ConsoleUser {
 
     package mutating func switchCanary() {
         let isOn = !isCanaryOn
-        send(Errand("canary", { .setCanary($0, isOn: isOn) }, receipt: { _ in (isOn ? "canary writes" : "canary stopped", .ok) }))
+        let receipt: String = isOn ? "test writes run" : "test writes stopped"
+        send(Errand("test writes", { .setCanary($0, isOn: isOn) }, receipt: { _ in (receipt, .ok) }))
     }
 
     package var runningScenario: ScenarioProgress? { scenario?.state == .running ? scenario : nil }

@@ -24,8 +24,12 @@ extension ClusterReader {
         case .down(let node, _), .paused(let node):
             guard let member = cluster.members.first(where: { $0.id == node }) else { return "no such node" }
             return obstacle(ifDown: member)
-        case .cut, .degraded, .disk, .clock, .client, .data: return nil
+        case .cut, .degraded, .disk, .clock, .client, .data: return obstacle(withoutPeers: fault.kind)
         }
+    }
+
+    fileprivate func obstacle(withoutPeers kind: FaultKind) -> Obstacle? {
+        kind == .isolate && cluster.members.count == 1 ? "a single node has no peers to lose" : nil
     }
 
     package func obstacle(ifDown member: MemberState) -> Obstacle? {
@@ -36,6 +40,7 @@ extension ClusterReader {
 extension ConsoleUser {
     package func obstacle(to kind: FaultKind, on member: MemberState?) -> Obstacle? {
         obstacle(toRestarting: member) ?? member.flatMap(obstacle(ifDown:)) ?? obstacle(to: kind)
+            ?? obstacle(withoutPeers: kind)
     }
 
     package func obstacle(toRestarting member: MemberState?) -> Obstacle? {
@@ -57,7 +62,7 @@ extension ConsoleUser {
 
     private func obstacle(toChoosing member: MemberState?) -> Obstacle? {
         guard let member else { return "no node yet" }
-        return member.id == console.members.selected ? console.members.obstacle(at: now) : nil
+        return member.id == chosenMember?.id ? console.members.obstacle(at: now) : nil
     }
 
     package var workloadObstacle: Obstacle? { isSwitchingWorkload ? "the workload is being switched" : nil }

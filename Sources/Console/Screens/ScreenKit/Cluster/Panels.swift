@@ -4,6 +4,13 @@ import QuarterdeckWidgets
 extension ClusterReader {
     package func drawPlaceholder(_ canvas: inout Canvas, _ inside: Rect, _ text: String, _ slot: Slot = .dim) { drawLines([[Span(text, slot)]], &canvas, inside) }
 
+    /// nil: the figures of the nodes are current.
+    package var dataAge: Span? {
+        guard let last = clusterHeardAt, now.since(last).milliseconds > 3 * max(1_000, cluster.periodMilliseconds)
+        else { return nil }
+        return Span("\(Format.age(now.since(last))) old", .warn)
+    }
+
     var liveText: String {
         if let replay { return replay.isPlaying ? "playing" : "paused" }
         return switch cluster.connection {

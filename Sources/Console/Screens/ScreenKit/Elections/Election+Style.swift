@@ -29,16 +29,3 @@ extension EventText {
         return [Span("\(glyph)  ", tone.slot), Span(text, tone == .dim ? .dim : .text)]
     }
 }
-
-extension ElectionHistory {
-    /// Rare states. The legends name them only if a lane has them.
-    package var rareStates: [(glyph: String, slot: Slot, text: String)] {
-        func has(_ state: MemberCondition) -> Bool {
-            lanes.contains { $0.roles.suffix(16).contains { $0.state == state } }
-        }
-        var found: [(glyph: String, slot: Slot, text: String)] = []
-        if has(.noLeader) { found.append(("┄", .warn, "no leader")) }
-        if has(.unknown) { found.append(("?", .faint, "unreached")) }
-        return found
-    }
-}

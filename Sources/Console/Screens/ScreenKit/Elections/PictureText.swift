@@ -6,7 +6,7 @@ import QuarterdeckWidgets
 /// The sentences about a picture of the nodes: the state of an election, and the news of the logs.
 package struct PictureText {
     /// The nodes' time for which an event stays in the sentence.
-    private static let newsTime = TimeSpan.seconds(10)
+    package static let newsTime = TimeSpan.seconds(10)
 
     private let elections: ElectionHistory
     private let picture: ClusterPicture
@@ -61,7 +61,10 @@ package struct PictureText {
         let timers = voters.compactMap { node in node.timer.map { (name: node.name, left: $0.leftMicroseconds) } }
         guard let first = timers.min(by: { $0.left < $1.left }) else { return ["Writes wait."] }
         let left = Format.span(milliseconds: first.left / 1_000)
-        return ["The timer of \(first.name) runs out first, in \(left).", "\(first.name)'s timer: \(left)."]
+        // Not a prediction: a closed connection or a late heartbeat may still change the timers.
+        return [
+            "The timers run, and that of \(first.name) is the shortest: \(left).", "\(first.name)'s timer: \(left).",
+        ]
     }
 
     /// Entries in danger, or else the latest lost entries, refused candidate or split vote. From long to short.
@@ -72,7 +75,8 @@ package struct PictureText {
             let (entries, isOne) = (Self.entries(indexes), indexes.count == 1)
             let alone = picture.nodes.count { $0.state == .cutOff } == 1
             let place = alone ? "on no other node" : "not on the majority's side"
-            let fact = "\(node.name) is isolated. Its \(entries) \(isOne ? "is" : "are") \(place)"
+            let fact =
+                "\(node.name) is \(alone ? "isolated" : "cut off"). Its \(entries) \(isOne ? "is" : "are") \(place)"
             return ["\(fact), and cannot be committed.", "\(fact).", "\(node.name) cannot commit its \(entries)."]
         }
         var news: [(at: Moment, texts: [String])] = []

@@ -36,29 +36,22 @@ extension ConsoleUser {
             case .drop: "drop the message"
             case .fireTimer(let node): "fire the timer of \(name(of: node))"
             }
-        send(ChangeTime(verb: act, change: command, isFirst: timeMode == .normal))
+        send(ChangeTime(verb: act, change: command))
     }
 }
 
 private struct ChangeTime: Request {
     var verb: String
     var change: TimeCommand
-    /// It was asked for at normal speed.
-    var isFirst: Bool
 
     func command(_ id: RequestID) -> Command { .cluster(.time(id, change)) }
-
-    func done(_ answer: Answer, in model: inout Model) {
-        let stopsShop = isFirst && model.world.isShopOpen && model.timeMode != .normal
-        model.say(stopsShop ? "\(verb); the shop rests until normal speed returns" : answer.detail ?? verb)
-    }
+    func done(_ answer: Answer, in model: inout Model) { model.say(answer.detail ?? verb) }
 }
 
 extension CatalogueEntry {
-    package static func slowMotion(_ verb: some ActionVerb, in context: Context, rank: Int, menu: Int) -> CatalogueEntry
-    {
+    static func slowMotion(in context: Context, rank: Int, menu: Int) -> CatalogueEntry {
         Model.action(
-            verb, "slow-motion", "Slow motion", "Run the nodes at a tenth of their speed, or at normal speed again.",
+            Verb.slowMotion, "slow-motion", "Slow motion", "Run the nodes in slow motion, or at normal speed again.",
             keys: ["S"], in: context, hint: "slow  ", rank: rank, menu: menu, group: .time, changes: .cluster,
             obstacle: \.timeObstacle,
             states: .toggle(

@@ -23,6 +23,11 @@ extension Model {
             phrases: "tutorial, learn raft, course, how raft works, getting started, tour, teach raft",
             keys: [.control("n")], in: .course, rank: 1, menu: 118, obstacle: \.courseObstacle),
         action(
+            Verb.lesson(.experiments), "experiment", "Three experiments",
+            "Take the lesson on a split vote, a refused vote and a lost write.",
+            phrases: "guided experiment, split vote, short log, vanishing write", keys: [], in: .course,
+            obstacle: \.courseObstacle),
+        action(
             Verb.shop, "sample-shop", "Toggle sample shop",
             "Start or stop five sample programs that use the playground.", keys: ["Z"], in: .course, menu: 117,
             group: .traffic,

@@ -62,6 +62,9 @@ extension Model {
             let size = Span("Eleven lessons of five to ten minutes, each on a new cluster.", .text)
             let lines = [[size], [Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
             overlay = Confirmation("Start the course?", lines) { $0.ask(.lesson(.open(nil))) }
+        case .experiments:
+            let lines = [[Span(Quit.playgroundEnd(cluster, with: "This playground ends."), .text)]]
+            overlay = Confirmation("Start the lesson?", lines) { $0.ask(.lesson(.open("11-experiments"))) }
         }
     }
 

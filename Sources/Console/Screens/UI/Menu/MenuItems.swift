@@ -37,8 +37,11 @@ extension Model {
 
     private var localRows: [(item: MenuItem, group: ActionGroup)] {
         let scope = ActionScope(self)
-        var entries = activeEntries.filter { $0.context != .everywhere || Self.basicVerbs.contains($0.verb) }
-            .sorted { $0.menuRank < $1.menuRank }
+        let keyless = Catalogue.entries(in: contexts).filter { $0.keys.isEmpty && !$0.isOnlyTyped }
+        var entries = (activeEntries + keyless).filter {
+            $0.context != .everywhere || Self.basicVerbs.contains($0.verb)
+        }
+        .sorted { $0.menuRank < $1.menuRank }
         if let search = entries.firstIndex(where: { $0.verb == .filter }) {
             let entry = entries.remove(at: search)
             if entry.obstacle(in: scope) == nil { entries.insert(entry, at: min(1, entries.count)) }
@@ -97,17 +100,19 @@ extension Model {
             (.pause, "resume", ["unpause", "unfreeze"]), (.isolate, "reconnect", ["rejoin"]),
         ]
         var selecting = self
-        guard selecting.console.members.select(member.id) else { return [] }
+        guard selecting.choose(member.id) else { return [] }
         let scope = ActionScope(selecting)
         return verbs.compactMap { verb, word, others in
             guard var entry = Catalogue.entries.first(where: { $0.verb == verb }) else { return nil }
             entry.wanted = ["resume", "reconnect"].contains(word) ? entry.states.last : entry.states.first
             let title = "\(word) \(member.name)"
+            let detail = entry.explanation.replacing(
+                #/the selected node(, or else the leader,|, or else [a-z ]+)?/#, with: member.name)
             var item = MenuItem(
-                title: title, detail: entry.explanation.replacing("the selected node", with: member.name),
+                title: title, detail: detail,
                 key: entry.keys[0].label, completion: title, obstacle: entry.obstacle(in: scope), changes: true
             ) { model in
-                if model.console.members.select(member.id), model.enter(.overview) { model.performOnNode(verb) }
+                if model.enter(.overview) { model.perform(verb, on: member) }
             }
             item.phrases = (others + [word + " node"]).map { "\($0) \(member.name)" }
             return item

@@ -70,15 +70,15 @@ extension Glossary {
         "heartbeat | heartbeats":
             "A short message by which the leader shows the others that it works, ten times a second unless set otherwise. Its row has dots while they were sent.",
         "slow motion | SLOW MOTION | TIME HELD":
-            "The nodes' clocks run at a tenth of their speed or stand still, and each message travels for 50 ms of "
-            + "their time. Your programs run in real time, so their calls may time out.",
+            "The nodes' clocks stand still, or run at 1/2 while only timers run, 1/10 while messages travel, and 1/700 "
+            + "for votes. The sample shop slows with them, but your own programs do not.",
         "log | LOG | @elections":
-            "The end of each node's log: a column is an index, and a cell shows the term of that entry. Brackets mark "
-            + "entries that the node does not know to be committed.",
+            "The end of each node's log, with its last index. ■ is a committed entry, □ one that the node does not "
+            + "know to be committed, and x one that the leader will replace.",
         "last entry | LAST ENTRY | @elections":
             "The index of the newest entry in the member's log. It may not be committed yet.",
         "lane | @elections":
-            "A program, the canary or the workload over time: ─ no call waited, ╌ it waited, ✕ a call failed. "
+            "A program, the test writes or the workload over time: ─ no call waited, ~ it waited, ✕ a call failed. "
             + "Programs are measured at the nodes, which cannot see a call that waits for a connection.",
         "phases | @elections": "The parts of an election, below the time that each of them took. Writes wait until the last one is over.",
         "election timer | timer | TIMER | timers":
@@ -88,10 +88,10 @@ extension Glossary {
         "first commit | COMMIT | @elections": "The time from the election until the new leader committed its first entry. Only then can it acknowledge writes.",
         "no leader | NO LEADER": "No member leads a majority. Writes and linearizable reads wait for the next election; a figure beside it says how long that took.",
         "no writes | NO WRITES":
-            "How long no write succeeded around an election, the same on every page. The canary and the workload "
+            "How long no write succeeded around an election, the same on every page. Test writes and the workload "
             + "measure it; without them it ends at the new leader's first commit, and polls of etcd give only bounds.",
         "lost writes | LOST | @elections":
-            "Writes that were acknowledged and are missing all the same, as far as the workload and the canary have checked. Anything but 0 breaks what Raft promises.",
+            "Writes that were acknowledged and are missing all the same, as far as the workload and the test writes have checked. Anything but 0 breaks what Raft promises.",
         "CAUSE | cause | @elections":
             "Why the leader was lost, as far as it was seen from here. On etcd, the members' logs show more.",
         "median": "The middle of all elections of this session: half of them were shorter. One long election hardly moves it, unlike the average.",
@@ -255,8 +255,9 @@ extension Glossary {
         "WHY | @latency": "The call's error, or an election that it waited for. Otherwise it is the longest step.",
         "workload":
             "Puts and gets at a steady rate, on keys of its own, to see how fast the cluster answers. Every answer is checked: nothing that was acknowledged may be lost or read wrongly.",
-        "canary":
-            "A small write, fifty times a second, that only shows what clients feel: how long they wait, and whether what was acknowledged is still there. It has a key of its own and deletes it at the end.",
+        "test writes | test write":
+            "Small writes, fifty a second, that show how long clients wait, and whether what was acknowledged is still "
+            + "there. They have a key of their own, which is deleted at their end.",
         "SET | @chaos": "The rates that the workload was set to. If the column beside it has less, the cluster does not keep up.",
     ]
 

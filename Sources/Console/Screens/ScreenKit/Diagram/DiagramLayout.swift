@@ -4,9 +4,9 @@ import QuarterdeckWidgets
 /// length of their names, so only a partition moves a node.
 ///
 /// Three nodes form a triangle, four a square, and five two rows. Every pair of nodes has a path.
-struct DiagramLayout {
+package struct DiagramLayout {
     /// Each further row of a box has one of the node's figures.
-    enum BoxHeight: Int {
+    package enum BoxHeight: Int {
         case low = 3
         case full = 4
         case tall = 6
@@ -47,9 +47,9 @@ struct DiagramLayout {
         var place: Rect
     }
 
-    static let nodeLimit = 5
+    package static let nodeLimit = 5
     /// Five boxes need this width.
-    static let leastColumns = 75
+    package static let leastColumns = 75
     /// It holds `no leader term 12`, and an endpoint on loopback.
     private static let leastBoxColumns = 21
     /// It holds `no leader`, and a short name.
@@ -59,15 +59,15 @@ struct DiagramLayout {
     /// The rows between two rows of boxes, in which links cross.
     private static let channelRows = 2
 
-    private(set) var boxes: [Rect] = []
+    package private(set) var boxes: [Rect] = []
     private(set) var paths: [Path] = []
     /// For each node.
     private(set) var programRows: [[ProgramRow]] = []
     /// The frames of a partition's sides, which replace the panel's own.
-    private(set) var sides: [Rect] = []
+    package private(set) var sides: [Rect] = []
     private let area: Rect
 
-    static func rows(nodes: Int, _ height: BoxHeight) -> Int {
+    package static func rows(nodes: Int, _ height: BoxHeight) -> Int {
         switch nodes {
         case ...2: height.rawValue
         // One row for the programs of the lower nodes.
@@ -78,15 +78,20 @@ struct DiagramLayout {
         }
     }
 
+    /// Without rows for programs. Three boxes then stand closer: the upper one reaches between the others.
+    package static func leastRows(nodes: Int, _ height: BoxHeight) -> Int {
+        nodes == 3 && height == .full ? 6 : rows(nodes: nodes, height) - (nodes == 5 ? 1 : 0)
+    }
+
     /// The width of a panel in which programs have their whole names.
-    static func panelColumns(nodes: Int, _ height: BoxHeight) -> Int {
+    package static func panelColumns(nodes: Int, _ height: BoxHeight) -> Int {
         [0, 3].contains(nodes) && height != .low ? 70 : 80
     }
 
     /// - Parameters:
     ///   - nodes: 1 to `nodeLimit`.
     ///   - textColumns: the longest name or endpoint, with its signs.
-    init(in area: Rect, nodes: Int, _ height: BoxHeight, textColumns: Int) {
+    package init(in area: Rect, nodes: Int, _ height: BoxHeight, textColumns: Int) {
         self.area = area
         let widest: Int = nodes == 5 ? (area.columns - 12) / 3 : (area.columns - 20) / 2
         // An odd width has a middle column.
@@ -97,6 +102,7 @@ struct DiagramLayout {
         switch nodes {
         case ...1: placePair(count: 1, size, gap: 0, row: area.row)
         case 2: placePair(count: 2, size, gap: gap, row: area.row)
+        case 3 where area.rows < 2 * size.rows: placeFlatTriangle(Size(columns: min(width, 23), rows: size.rows))
         case 3: placeTriangle(size, gap: gap)
         case 4: placeSquare(size, gap: gap)
         default: placeFive(size)
@@ -105,7 +111,7 @@ struct DiagramLayout {
 
     /// Each side has a frame with its nodes in one or two rows. Nodes that do not run are in the last frame.
     /// - Returns: nil if the sides do not fit.
-    init?(in panel: Rect, sides groups: [[Int]], _ height: BoxHeight) {
+    package init?(in panel: Rect, sides groups: [[Int]], _ height: BoxHeight) {
         area = panel.content
         let count: Int = groups.joined().count
         func columns(rows: Int) -> [Int] { groups.map { ($0.count + rows - 1) / rows } }
@@ -175,18 +181,36 @@ struct DiagramLayout {
     private mutating func placeTriangle(_ size: Size, gap: Int) {
         addRow(count: 1, size, gap: 0, row: area.row)
         placePair(count: 2, size, gap: gap, row: area.row + size.rows)
+        connectTop(row: boxes[0].endRow - 2, labelRow: boxes[0].endRow - 1)
+        if boxes[1].endRow < area.endRow { addProgramsBelow(gap: gap) }
+        for side in [ProgramRow.Side.right, .left] {
+            for line in (0..<size.rows - 2).reversed() { addPrograms(of: 0, side, line: line) }
+        }
+    }
+
+    private mutating func placeFlatTriangle(_ size: Size) {
+        let gap: Int = size.columns + 3
+        let column: Int = area.column + (area.columns - 2 * size.columns - gap) / 2
+        for (offset, row) in [(size.columns + 1, 0), (0, 2), (size.columns + gap, 2)] {
+            boxes.append(Rect(column: column + offset, row: area.row + row, columns: size.columns, rows: size.rows))
+            programRows.append([])
+        }
+        let (left, right) = (boxes[1], boxes[2])
+        let mark = Rect(column: left.endColumn, row: left.row + 2, columns: gap, rows: 1)
+        connect(1, 2, [(left.endColumn - 1, mark.row), (right.column, mark.row)], mark: mark)
+        paths[0].label.row += 1
+        connectTop(row: area.row + 1, labelRow: area.row)
+    }
+
+    /// The links of a triangle's upper box.
+    private mutating func connectTop(row: Int, labelRow: Int) {
         let (top, left, right) = (boxes[0], boxes[1], boxes[2])
-        let row: Int = top.endRow - 2
         let (start, end) = (left.column + 3, right.endColumn - 4)
         let leftMark = Rect(column: start + 1, row: row, columns: top.column - start - 1, rows: 1)
         let rightMark = Rect(column: top.endColumn, row: row, columns: end - top.endColumn, rows: 1)
         connect(0, 1, [(top.column, row), (start, row), (start, left.row)], mark: leftMark)
         connect(0, 2, [(top.endColumn - 1, row), (end, row), (end, right.row)], mark: rightMark)
-        for index in paths.indices.suffix(2) { paths[index].label.row += 1 }
-        if left.endRow < area.endRow { addProgramsBelow(gap: gap) }
-        for side in [ProgramRow.Side.right, .left] {
-            for line in (0..<size.rows - 2).reversed() { addPrograms(of: 0, side, line: line) }
-        }
+        for index in paths.indices.suffix(2) { paths[index].label.row = labelRow }
     }
 
     /// For the lower boxes of the triangle. The room beside them is used only if it holds a usual name.
@@ -224,10 +248,10 @@ struct DiagramLayout {
         connect(0, 3, at: left.endColumn - 4)
         connect(1, 3, at: right.column + 3, lane: 1)
         connect(1, 4, at: right.endColumn - 2)
-        let (border, row) = (first.endRow - 1, first.endRow + 1)
+        let (border, row) = (first.endRow - 1, min(first.endRow + 1, area.endRow - 1))
         let mark = Rect(column: start + 1, row: row, columns: end - start - 1, rows: 1)
         connect(2, 4, [(start, border), (start, row), (end, row), (end, border)], mark: mark)
-        for node in 2...4 {
+        for node in 2...4 where row > border + 1 {
             let column: Int = boxes[node].column + (node == 4 ? 3 : 0)
             let place = Rect(column: column, row: border + 1, columns: size.columns - (node == 3 ? 0 : 3), rows: 1)
             programRows[node].append(ProgramRow(side: .below, place: place))
@@ -263,5 +287,15 @@ struct DiagramLayout {
         let (start, end) = side == .left ? (area.column - 1, box.column) : (box.endColumn, area.endColumn + 1)
         let place = Rect(column: start, row: box.row + line, columns: end - start, rows: 1)
         programRows[node].append(ProgramRow(side: side, place: place))
+    }
+}
+
+extension ConsoleUser {
+    /// ↑ and ↓ follow the order of the members. ← and → follow the picture.
+    package mutating func selectNeighbour(_ direction: Int, in places: DiagramLayout?) {
+        guard let places, places.boxes.indices.contains(console.member),
+            let next = places.neighbour(of: console.member, direction)
+        else { return }
+        console.member = next
     }
 }

@@ -31,8 +31,7 @@ extension OverviewScreen {
 
     func drawDiagram(_ canvas: inout Canvas, _ layout: OverviewLayout) {
         guard !layout.diagram.isEmpty else { return }
-        var diagram = ClusterDiagram(world)
-        if let scene = state.scene { diagram.show(scene, in: world) }
+        let diagram = ClusterDiagram(world, scene: state.scene)
         let places: DiagramLayout? = diagramLayout(layout)
         let frames: [Rect] = places?.sides ?? []
         if frames.isEmpty { drawPanel(&canvas, layout, summary: diagram.summary) }
@@ -40,7 +39,9 @@ extension OverviewScreen {
             drawSide(&canvas, frame, diagram.sides.dropFirst(index).first, isFirst: index == 0)
         }
         guard let places else { return }
-        canvas.diagram(diagram, places, selected: console.members.selected)
+        canvas.diagram(diagram, places, selected: console.members.selected) { label in
+            ClientsScreen.button { $0.select(labelled: label) }
+        }
         for (node, box) in places.boxes.enumerated() { canvas.button(box, button(forRow: node, in: .nodes)) }
         if dataAge != nil, state.scene?.isReplay != true { canvas.quiet(layout.diagram.content) }
         let frame: Rect = frames.first ?? layout.diagram
@@ -76,13 +77,5 @@ extension OverviewScreen {
             if line.cellWidth <= width || count == 1 { return line }
         }
         return []
-    }
-
-    /// ↑ and ↓ follow the order of the members. ← and → follow the picture.
-    mutating func selectNeighbour(_ direction: Int) {
-        guard panel == .nodes, let places = diagramLayout(layout(bodyRect)),
-            places.boxes.indices.contains(console.member), let next = places.neighbour(of: console.member, direction)
-        else { return }
-        console.member = next
     }
 }

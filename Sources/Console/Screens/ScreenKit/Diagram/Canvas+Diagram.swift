@@ -1,6 +1,5 @@
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 /// Every state has a shape or a word besides its colour: the leader's border is heavy, and the borders of nodes that
@@ -8,17 +7,24 @@ import QuarterdeckWidgets
 extension Canvas {
     private typealias Node = ClusterDiagram.Node
 
-    mutating func diagram(_ diagram: ClusterDiagram, _ layout: DiagramLayout, selected: MemberID?) {
+    /// - Parameter button: for the name of a program.
+    package mutating func diagram(
+        _ diagram: ClusterDiagram, _ layout: DiagramLayout, selected: MemberID?, button: (String) -> Button
+    ) {
         for (node, box) in zip(diagram.nodes, layout.boxes) {
             let border = Border(node)
             frame(box, border.lines, .ink(node.id == selected && border.slot == .faint ? .accent : border.slot))
         }
+        let cutCount: Int = diagram.links.values.count { $0 == .cut }
+        let hasLeader: Bool = diagram.nodes.contains { $0.state == .leader }
         // Followers do not talk to each other, so their links are drawn only while they are faulty or carry votes.
         let links: [(path: DiagramLayout.Path, link: ClusterDiagram.Link)] = layout.paths.compactMap { path in
             let ends: [Node] = [diagram.nodes[path.from], diagram.nodes[path.to]]
             guard let link = diagram.links[[ends[0].id, ends[1].id]] else { return nil }
             let isUsed = ends.contains { $0.state == .leader } || !diagram.messages(between: ends).isEmpty
-            return link != .open || isUsed ? (path, link) : nil
+            // All cut links of a wide partition would hide the working ones.
+            let isImplied: Bool = link == .cut && cutCount > 4 && !isUsed && hasLeader
+            return link != .open && !isImplied || isUsed ? (path, link) : nil
         }
         // A link that works stays unbroken where it crosses a cut one.
         for (path, link) in links where link == .cut { line(path, link) }
@@ -33,7 +39,7 @@ extension Canvas {
         for (path, link) in links { mark(path, link, start: diagram.nodes[path.from].id) }
         for (index, node) in diagram.nodes.enumerated() {
             texts(of: node, layout.boxes[index], isSelected: node.id == selected)
-            programs(node.programs, layout.programRows[index])
+            programs(node.programs, layout.programRows[index], button: button)
         }
     }
 
@@ -67,7 +73,13 @@ extension Canvas {
         let (sign, state, slot) = RoleLanes.text(node.named ?? node.state)
         let role: String = node.isInMinority ? "minority" : state
         let inside: Rect = box.inset(columns: 2, rows: 1)
-        let (status, lag) = Self.status(of: node, width: inside.rows > 1 ? inside.columns : box.columns - 6)
+        var (status, lag) = Self.status(of: node, width: inside.rows > 1 ? inside.columns : box.columns - 6)
+        // A low box has no row for the vote.
+        if inside.rows == 1, let vote = node.choice.map({ "voted \($0) " }),
+            (node.name + vote).cellWidth + 8 <= box.columns
+        {
+            lag = [Span(vote, .dim)]
+        }
         let name: String = Format.fittedMiddle(node.name, box.columns - 8 - lag.cellWidth)
         let title: [Span] =
             [Span(isSelected ? "▸" : " ", .accent), Span(sign + " ", slot)]
@@ -80,7 +92,7 @@ extension Canvas {
         let terms: [String] = node.term.map { ["term \($0)", "t\($0)"] } ?? []
         let room: Int = inside.columns - used - 1
         // The timer comes before the term, since it runs out exactly when the terms begin to differ.
-        if let votes = node.votes, votes.cellWidth <= room {
+        if let votes = node.votes.first(where: { $0.cellWidth <= room }) {
             textRight(votes, endingAt: inside.endColumn, inside.row, .ink(.candidate, .bold))
         } else if let timer = node.timer, room >= 4 {
             let width: Int = min(room, 12)
@@ -90,25 +102,44 @@ extension Canvas {
             textRight(term, endingAt: inside.endColumn, inside.row, .ink(.dim))
         }
 
-        let endpoint: [Span] = [Span(Format.fittedMiddle(node.endpoint, box.columns - 6), .dim)]
+        let endpoint: [Span] =
+            node.log.map(Self.spans(of:)) ?? [Span(Format.fittedMiddle(node.endpoint, box.columns - 6), .dim)]
         // A lag of a few entries comes and goes with each write, and must not displace the endpoint.
         let isTrouble: Bool = !node.notes.isEmpty || node.lag ?? 0 >= Thresholds.highLagEntries
         guard inside.rows > 1 else {
             // A node that does not run has room for its note beside its role.
             let note = node.isRunning || node.timer != nil ? nil : node.notes.first { $0.text.cellWidth <= room }
             if let note { spans([note], inside.endColumn - note.text.cellWidth, inside.row) }
-            return caption(isTrouble && note == nil ? status : endpoint, in: box)
+            return caption(isTrouble && note == nil && node.log == nil ? status : endpoint, in: box)
         }
         caption(endpoint, in: box)
-        let hasStatus: Bool = isTrouble || node.figures.isEmpty
-        if hasStatus { centred(status, in: box, row: inside.row + 1) }
-        let first: Int = inside.row + (hasStatus ? 2 : 1)
+        var first: Int = inside.row + 1
+        // The border and the role already show that a node is outside of the quorum.
+        if let ballot = node.ballot.first(where: { $0.cellWidth <= inside.columns }),
+            !isTrouble || node.isOutside || inside.rows > 2
+        {
+            text(ballot, inside.column, first, .ink(.text))
+            first += 1
+        }
+        if isTrouble || node.figures.isEmpty, first < inside.endRow {
+            centred(status, in: box, row: first)
+            first += 1
+        }
         for (row, figure) in zip(first..<inside.endRow, node.figures) {
             let width: Int = figure.value.text.cellWidth
             guard figure.title.cellWidth + width < inside.columns else { continue }
             text(figure.title, inside.column, row, .ink(.dim))
             spans([figure.value], inside.endColumn - width, row)
         }
+    }
+
+    private static func spans(of log: ClusterDiagram.Log) -> [Span] {
+        let cells: [Span] = log.entries.enumerated().map { place, entry in
+            let (sign, slot): (String, Slot) =
+                entry == .committed ? ("■", .follower) : entry == .open ? ("□", .series1) : ("x", .warn)
+            return place == log.marked ? Span(sign, .accent, .reverse) : Span(sign, slot)
+        }
+        return [Span("log ", .dim)] + cells + [Span("".padded(log.length - cells.count + 1) + log.lastIndex, .dim)]
     }
 
     /// The note and the lag. If only the note has room, a small lag is left out, and a high one is for the title.
@@ -167,42 +198,43 @@ extension Canvas {
         let isForward: Bool = diagram.nodes[path.from].state == .leader
         let leader: Node = diagram.nodes[isForward ? path.from : path.to]
         let follower: Node = diagram.nodes[isForward ? path.to : path.from]
-        guard leader.state == .leader, follower.hearsLeader, link != .cut, link != .oneWay(from: leader.id) else {
-            return
-        }
+        guard leader.state == .leader, follower.hearsLeader, link != .cut, link != .oneWay(from: leader.id),
+            diagram.messages(between: [leader, follower]).isEmpty
+        else { return }
         let cells: [Position] = isForward ? path.cells : path.cells.reversed()
         guard let cell = cells.dropFirst(cells.count * diagram.heartbeatProgress / 1_000).first else { return }
         glyph("•", cell.column, cell.row, .ink(.leader, .bold))
     }
 
-    /// A dot for each message on its way, and an arrowhead for the newest vote or request that has arrived.
+    /// A sign for each message on its way. An arrowhead shows the direction of the one that the link names.
     private mutating func dots(on path: DiagramLayout.Path, in diagram: ClusterDiagram) {
         let start: Node = diagram.nodes[path.from]
         let all: [ClusterDiagram.Message] = diagram.messages(between: [start, diagram.nodes[path.to]])
-        let named: ClusterDiagram.Message? = all.first { !$0.labels.isEmpty }
+        let named: ClusterDiagram.Message? = all.named
         for message in all.reversed() where message.percent != nil || message == named {
+            // The name would seem to be that of the heartbeat.
+            if message.kind == .heartbeat, named?.percent != nil { continue }
             let points: [Position] = message.from == start.id ? path.points : path.points.reversed()
             let cells: [Position] = message.from == start.id ? path.cells : path.cells.reversed()
             guard let last = cells.last, let end = points.last else { continue }
-            let style: Style = .ink(message.labels.isEmpty ? .leader : message.isRefusal ? .warn : .candidate, .bold)
-            if let percent = message.percent {
-                let cell: Position = cells[(cells.count * percent / 100).clamped(to: 0...cells.count - 1)]
-                glyph(message.labels.isEmpty ? "•" : "●", cell.column, cell.row, style)
-            } else if end.row == last.row {
-                glyph(end.column > last.column ? "▸" : "◂", last.column, last.row, style)
-            } else {
-                glyph(end.row > last.row ? "▾" : "▴", last.column, last.row, style)
+            let (sign, slot, _) = message.kind.look
+            let place: Int? = message.percent.map { (cells.count * $0 / 100).clamped(to: 0...cells.count - 1) }
+            if message == named, place != cells.count - 1 {
+                let isLevel: Bool = end.row == last.row
+                let arrow: Unicode.Scalar =
+                    isLevel ? (end.column > last.column ? "▸" : "◂") : end.row > last.row ? "▾" : "▴"
+                glyph(arrow, last.column, last.row, .ink(slot, .bold))
             }
+            if let place { glyph(sign, cells[place].column, cells[place].row, .ink(slot, .bold)) }
         }
     }
 
     private mutating func label(_ path: DiagramLayout.Path, in diagram: ClusterDiagram) {
-        let all = diagram.messages(between: [diagram.nodes[path.from], diagram.nodes[path.to]])
-        guard let message = all.first(where: { !$0.labels.isEmpty }),
-            let text = message.labels.first(where: { $0.cellWidth < path.label.columns })
+        guard let message = diagram.messages(between: [diagram.nodes[path.from], diagram.nodes[path.to]]).named,
+            let text = message.kind.look.labels.first(where: { $0.cellWidth < path.label.columns })
         else { return }
-        let slot: Slot = message.isRefusal ? .warn : .candidate
-        centred([Span(text, slot, message.percent == nil ? [] : .bold)], in: path.label, row: path.label.row)
+        let name = Span(text, message.kind.look.slot, message.percent == nil ? [] : .bold)
+        centred([name], in: path.label, row: path.label.row)
     }
 
     /// - Parameter start: the node at the first point of the path.
@@ -228,7 +260,9 @@ extension Canvas {
 
     // MARK: Programs
 
-    private mutating func programs(_ programs: [ClusterDiagram.Program], _ rows: [DiagramLayout.ProgramRow]) {
+    private mutating func programs(
+        _ programs: [ClusterDiagram.Program], _ rows: [DiagramLayout.ProgramRow], button: (String) -> Button
+    ) {
         var rest: ArraySlice<ClusterDiagram.Program> = programs[...]
         var taken: Int?
         for (index, row) in rows.enumerated() where !rest.isEmpty && index != taken {
@@ -244,8 +278,8 @@ extension Canvas {
             let width: Int = row.place.columns - 1 - blank.text.count
             let (names, count) =
                 wraps
-                ? ([Self.name(of: first, width: width, hasProcess: false)], 1)
-                : Self.names(of: rest, width: width, rowsLeft: rowsLeft)
+                ? ([Self.name(of: first, width: width, hasProcess: false).with(button(first.name))], 1)
+                : Self.names(of: rest, width: width, rowsLeft: rowsLeft, button: button)
             if wraps {
                 // The process ID takes a free row, so that the name stays whole.
                 taken = index + 1
@@ -273,17 +307,17 @@ extension Canvas {
         // A part of a process ID would be that of another process.
         let process: Substring = hasProcess ? program.process : ""
         let star: String = name.cellWidth + process.count + 2 <= width ? "★ " : "★"
-        let mark: String = program.state == .troubled ? "! " : program.leads ? star : ""
+        let mark: String =
+            program.state == .troubled ? "! " : program.state == .waiting ? "~ " : program.leads ? star : ""
         let text: String = mark + Format.fittedMiddle(name, max(1, width - mark.cellWidth - process.count)) + process
         return Span(text, program.state != .working ? .warn : program.leads ? .leader : .text)
-            .with(ClientsScreen.button { [label = program.name] in $0.select(labelled: label) })
     }
 
     /// The names for one row, and their number. Programs share a row only if the rows do not suffice, and the last row
     /// counts those that are left.
-    private static func names(of programs: ArraySlice<ClusterDiagram.Program>, width: Int, rowsLeft: Int)
-        -> (names: [Span], count: Int)
-    {
+    private static func names(
+        of programs: ArraySlice<ClusterDiagram.Program>, width: Int, rowsLeft: Int, button: (String) -> Button
+    ) -> (names: [Span], count: Int) {
         func more(_ count: Int) -> [Span] {
             guard rowsLeft == 1, count < programs.count else { return [] }
             // The row's cross is not for them.
@@ -293,9 +327,9 @@ extension Canvas {
             return [Span(" +\(programs.count - count)" + (differs ? " ok" : ""), .dim)] + star
         }
         let first: ClusterDiagram.Program = programs[programs.startIndex]
-        var (names, count) = ([name(of: first, width: width - more(1).cellWidth)], 1)
+        var (names, count) = ([name(of: first, width: width - more(1).cellWidth).with(button(first.name))], 1)
         for program in programs.dropFirst() where programs.count - count >= rowsLeft {
-            let longer: [Span] = names + [Span(", ", .dim), name(of: program, width: width)]
+            let longer: [Span] = names + [Span(", ", .dim), name(of: program, width: width).with(button(program.name))]
             let hasSameSign: Bool = (program.state == .cutOff) == (first.state == .cutOff)
             guard hasSameSign, (longer + more(count + 1)).cellWidth <= width else { break }
             (names, count) = (longer, count + 1)
@@ -309,6 +343,13 @@ extension ClusterDiagram {
         messages.filter {
             [$0.from, $0.to] == [ends[0].id, ends[1].id] || [$0.to, $0.from] == [ends[0].id, ends[1].id]
         }
+    }
+}
+
+extension [ClusterDiagram.Message] {
+    /// The message of a link that gets its name: a vote before an entry, and a moving one before an arrived one.
+    fileprivate var named: ClusterDiagram.Message? {
+        first { $0.kind.concernsElection && $0.percent != nil } ?? first { $0.kind != .heartbeat }
     }
 }
 

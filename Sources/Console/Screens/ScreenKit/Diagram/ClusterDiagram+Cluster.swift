@@ -1,11 +1,11 @@
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension ClusterDiagram {
     /// The diagram of the cluster as it is now. It judges nothing itself: it shows the verdict and the active faults.
-    init(_ world: World) {
+    /// - Parameter scene: replaces the roles, timers and messages.
+    package init(_ world: World, scene: ElectionScene? = nil) {
         let (members, problems) = (world.cluster.members, world.problems)
         let side: Set<MemberID> = world.verdict.quorum.majority
         nodes = members.map { Node($0, in: world) }
@@ -28,6 +28,7 @@ extension ClusterDiagram {
         remarks = remarks(in: world)
         // One dot a second stands for the ten heartbeats of that second.
         heartbeatProgress = Int((world.now.milliseconds % 1_000 + 1_000) % 1_000)
+        if let scene { show(scene, in: world) }
     }
 
     private func side(of members: [MemberID], majority: Set<MemberID>) -> Side {

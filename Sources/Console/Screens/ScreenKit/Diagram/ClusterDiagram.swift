@@ -1,10 +1,9 @@
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 /// The content of the cluster's diagram. `DiagramLayout` has its places, and `Canvas.diagram` draws it.
-struct ClusterDiagram: Hashable {
+package struct ClusterDiagram: Hashable {
     struct Node: Hashable {
         var id: MemberID
         var name: String
@@ -18,8 +17,14 @@ struct ClusterDiagram: Hashable {
         var lag: UInt64?
         /// Its election timer, in microseconds. nil: it does not report one.
         var timer: Timer?
-        /// The votes that a candidate has, and those that it needs.
-        var votes: String?
+        /// The votes that a candidate has, and those that it needs, from the longest text to the shortest.
+        var votes: [String] = []
+        /// Its term and its vote, from the longest text to the shortest. Empty: the diagram does not show them.
+        var ballot: [String] = []
+        /// The candidate that it voted for, if that is another node.
+        var choice: String?
+        /// nil: the diagram does not show the logs, or this one is not known.
+        var log: Log?
         /// Its last report shows that the leader's heartbeats arrive.
         var hearsLeader = false
         /// The most important first. A box shows as many as it has rows for.
@@ -42,21 +47,37 @@ struct ClusterDiagram: Hashable {
         var length: Int64
     }
 
+    /// The end of a log. All nodes show the same indexes, so a shorter log has fewer cells.
+    struct Log: Hashable {
+        enum Entry: Hashable {
+            case committed, open
+            /// The leader's log has another entry at this index, or none.
+            case conflicting
+        }
+
+        var entries: [Entry] = []
+        /// The cells of the longest log.
+        var length: Int = 0
+        /// The place of the entry that the user has opened.
+        var marked: Int?
+        var lastIndex: String
+    }
+
     struct Figure: Hashable {
         var title: String
         var value: Span
     }
 
     /// The nodes on one side of a partition.
-    struct Side: Hashable {
+    package struct Side: Hashable {
         /// Indexes of `nodes`.
         var nodes: [Int]
-        var hasQuorum: Bool
-        var title: [Span]
+        package var hasQuorum: Bool
+        package var title: [Span]
     }
 
     struct Program: Hashable {
-        enum State: Hashable { case cutOff, troubled, working }
+        enum State: Hashable { case cutOff, troubled, waiting, working }
 
         var name: String
         var state: State
@@ -79,9 +100,28 @@ struct ClusterDiagram: Hashable {
         var to: MemberID
         /// The part of its way behind it. nil: it has arrived.
         var percent: Int?
-        /// Its name, from the longest to the shortest. Empty: it is not a part of an election.
-        var labels: [String] = []
-        var isRefusal = false
+        var kind: MessageKind
+    }
+
+    enum MessageKind: Hashable, CaseIterable {
+        case preVoteRequest, voteRequest, agreement, vote, refusal, handOver, entries, stored, heartbeat
+
+        /// - Returns: the sign that travels, and its words from the longest to the shortest.
+        var look: (sign: Unicode.Scalar, slot: Slot, labels: [String]) {
+            switch self {
+            case .preVoteRequest: ("◌", .candidate, ["pre-vote?", "pre?"])
+            case .voteRequest: ("●", .candidate, ["vote?"])
+            case .agreement: ("✓", .candidate, ["agreed", "yes"])
+            case .vote: ("✓", .ok, ["my vote", "vote"])
+            case .refusal: ("!", .warn, ["refused", "no"])
+            case .handOver: ("●", .accent, ["take over", "go"])
+            case .entries: ("□", .series1, ["new entry", "entry"])
+            case .stored: ("✓", .series1, ["stored"])
+            case .heartbeat: ("•", .leader, [])
+            }
+        }
+
+        var concernsElection: Bool { ![.entries, .stored, .heartbeat].contains(self) }
     }
 
     /// In the order of the cluster's members, so that each keeps its place.
@@ -89,13 +129,13 @@ struct ClusterDiagram: Hashable {
     /// A link is missing if one of its ends does not run, or if its state is not known.
     var links: [Set<MemberID>: Link] = [:]
     /// The side with most voters first. Empty: there is no partition.
-    var sides: [Side] = []
+    package var sides: [Side] = []
     /// The part of its path that a heartbeat has travelled, in thousandths.
     var heartbeatProgress = 0
-    /// Only in a close-up, which has these in place of the regular heartbeats. The newest comes first.
+    /// Only with a scene. The newest comes first.
     var messages: [Message] = []
     /// Whether the cluster can write, and its quorum. The most important fact comes first.
-    var summary: [Span] = []
+    package var summary: [Span] = []
     /// The faults of links and programs in words. Empty: there is none.
-    var remarks: [Span] = []
+    package var remarks: [Span] = []
 }
