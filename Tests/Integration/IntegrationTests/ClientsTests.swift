@@ -132,7 +132,7 @@ extension Integration.ClientsTests {
         terminal.send("K")
         _ = try console.leader(otherThan: leader)
         terminal.send("4")
-        try terminal.wait("its lane") { $0.lines.contains { $0.contains(/^ +python3 .*─/) } }
+        try terminal.wait("its lane") { $0.lines.contains { $0.contains(/^. python3 .*─/) } }
         terminal.send("#")
         try terminal.wait(for: "python3 lost its only connection and has been silent for", seconds: 30)
         try terminal.wait(for: "Give it all three endpoints.")

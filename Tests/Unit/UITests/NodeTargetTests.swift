@@ -85,6 +85,22 @@ import Testing
         #expect(session.screen.contains("X rejoin n1") && session.screen.contains("R restart n2"), "\(session.screen)")
     }
 
+    @Test(arguments: views) func aMoveThatEndsOnTheLeaderIsAChoice(view: String) {
+        var session = Self.open(view)
+        func elect(_ leader: Int, term: Term) {
+            var cluster = session.model.cluster
+            for place in cluster.members.indices {
+                cluster.members[place].role = place == leader ? .leader : .follower
+                cluster.members[place].term = term
+            }
+            session.tell(.cluster(cluster))
+        }
+        elect(0, term: 98)
+        session.press(.up)
+        elect(1, term: 99)
+        #expect(session.screen.contains("K kill n1"), "\(session.screen)")
+    }
+
     @Test func aMoveInMembersIsNoChoice() {
         var session = Self.open("6")
         session.type("j4")

@@ -178,7 +178,9 @@ import Testing
         session.tell(.faults([ActiveFault(id: 1, fault: split, since: session.model.now)]))
         #expect(session.model.verdict.members.prefix(2).map(\.state) == [.cutOff, .cutOff])
         session.press(KeyPress("4"))
-        #expect(session.screen.contains("minority") && session.screen.contains("✕ cut"), "\(session.screen)")
+        #expect(
+            session.screen.contains("minority") && session.screen.contains("no quorum for n1 and n2"),
+            "\(session.screen)")
     }
 
     @Test func aWriteAtRestTravelsAndIsCommitted() {

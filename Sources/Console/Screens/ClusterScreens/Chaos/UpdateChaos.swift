@@ -106,6 +106,8 @@ extension ChaosScreen {
 
     // MARK: Moving
 
+    mutating func moved(in panel: Panel) { if panel == .links { console.hasChosenMember = true } }
+
     /// From the node to its links and back; the diagonal is the node itself and is passed over.
     private mutating func moveColumn(_ step: Int) {
         var next = (cluster.members.firstIndex { $0.id == state.peer } ?? -1) + step

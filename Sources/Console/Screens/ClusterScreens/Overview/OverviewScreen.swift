@@ -79,6 +79,8 @@ struct OverviewScreen: Screen {
         }
     }
 
+    mutating func moved(in panel: Panel) { if panel == .nodes { console.hasChosenMember = true } }
+
     mutating func stepBack() -> Bool {
         if console.electionReplay.take() != nil { return true }
         if console.events.top > 0 {

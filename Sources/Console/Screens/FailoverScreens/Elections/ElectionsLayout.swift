@@ -12,7 +12,7 @@ struct ElectionsLayout: Hashable {
     private static let largeDiagramColumns: Int = 86
     /// Six steps, with their frame.
     private static let stepRows = 8
-    /// The rows of the lanes' panel besides those of the nodes: its frame, the times, and one lane of programs.
+    /// The further rows of the panel with the nodes' lanes: its frame, the times, and one lane of programs.
     static let laneRows: Int = 4
 
     private var places: [Panel: Rect] = [:]

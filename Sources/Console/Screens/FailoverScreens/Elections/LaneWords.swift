@@ -1,7 +1,7 @@
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// Gives each sign in the lanes its word: inside a long stretch of that sign, or else in the legend.
+/// Names each sign in the lanes: inside a long stretch of that sign, or else in the legend.
 extension ElectionsScreen {
     /// The moments of an election come first, since only the legend can name them.
     private static let nodeSigns: [LegendEntry] = [

@@ -90,6 +90,7 @@ extension ElectionsScreen {
     }
 
     mutating func moved(in panel: Panel) {
+        if panel == .nodes { console.hasChosenMember = true }
         if panel == .nodes, let entry = state.entry { openEntry(near: entry.index) }
         guard panel != .nodes, panel != .messages else { return }
         state.passing = nil

@@ -48,8 +48,8 @@ extension ClusterDiagram {
         let entries: [Log.Entry] = nodes.compactMap(\.log).flatMap(\.entries)
         if entries.contains(.conflicting) { all.append(LegendEntry("x", .warn, "not in the leader's log")) }
         if links.values.contains(where: { $0 != .open && !$0.isSlow }) {
-            let names: [String] = nodes.filter(\.isInMinority).map(\.name)
-            all.append(LegendEntry("✕", .bad, names.isEmpty ? "cut" : "cut: \(Format.list(names)) from the others"))
+            let names: [String] = nodes.filter(\.isOutside).map(\.name)
+            all.append(LegendEntry("✕", .bad, names.isEmpty ? "cut" : "cut: no quorum for \(Format.list(names))"))
         }
         if !entries.isEmpty { all.append(LegendEntry("■", .follower, "committed")) }
         if nodes.contains(where: { $0.timer != nil }) || entries.contains(.open) {

@@ -27,11 +27,14 @@ extension ClusterDiagram {
             return
         }
         // The present faults say nothing about the past. A message shows that its link worked.
-        let working: [MemberID] = picture.nodes.filter(\.takesPart).map(\.id)
         links = [:]
         for message in messages { links[[message.from, message.to]] = .open }
         if let leader = picture.leader?.id {
-            for node in working where picture[node]?.frame?.leader == leader { links[[leader, node]] = .open }
+            // Without frames, the lanes show who followed.
+            let followers: [ClusterPicture.Node] = picture.nodes.filter { node in
+                node.takesPart && (node.frame.map { $0.leader == leader } ?? (node.state == .follower))
+            }
+            for node in followers { links[[leader, node.id]] = .open }
         }
         let faults: [Fault] = world.elections.faults(at: picture.at)
         let running: [MemberID] = nodes.filter(\.isRunning).map(\.id)

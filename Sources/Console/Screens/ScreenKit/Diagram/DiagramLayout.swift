@@ -78,7 +78,7 @@ package struct DiagramLayout {
         }
     }
 
-    /// Without rows for programs. Three boxes then stand closer: the upper one reaches between the others.
+    /// Without rows for programs. Of three boxes, the upper one then reaches between the others.
     package static func leastRows(nodes: Int, _ height: BoxHeight) -> Int {
         nodes == 3 && height == .full ? 6 : rows(nodes: nodes, height) - (nodes == 5 ? 1 : 0)
     }
