@@ -90,6 +90,13 @@ import Testing
         #expect(ballots.map(\.outcome) == [.split, .won(FrameScript.id(2))])
     }
 
+    @Test func aRoundOfVotesThatIsUnderWayIsNotCountedAsSplit() {
+        var session = ElectionsTests.session(
+            ElectionsTests.killed(), until: 11_075_000, size: Size(columns: 200, rows: 60))
+        session.press(KeyPress("4"))
+        #expect(session.screen.contains("asks for votes") && !session.screen.contains("split"), "\(session.screen)")
+    }
+
     @Test func aStepMovesThePictureToItsMoment() throws {
         var session = Self.session(until: FrameScript.replaced)
         session.press(KeyPress("("), KeyPress(.down))

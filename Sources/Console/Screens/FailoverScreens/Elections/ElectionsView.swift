@@ -94,7 +94,8 @@ extension ElectionsScreen {
             Cost(title: "acknowledged and checked", text: count(election.check?.checked), slot: .dim),
         ]
         if election.votes > 0 { list.append(Cost(title: "votes", text: "\(election.votes) of \(election.voters)", slot: .dim)) }
-        if election.splitVotes > 0 { list.append(Cost(title: "split votes", text: count(election.splitVotes), slot: .warn)) }
+        // The round that is under way has no winner yet, either.
+        if election.splitVotes > 0, isOver { list.append(Cost(title: "split votes", text: count(election.splitVotes), slot: .warn)) }
         if !election.isOutline, !election.isSlowed {
             list += Election.Phase.allCases.map { phase in Cost(title: phase.title, text: election.duration(phase).map { Format.exact($0) }, slot: .dim, reference: reference { $0.duration(phase) }) }
         }
@@ -117,7 +118,10 @@ extension ElectionsScreen {
             Column("LEADER", max(9, 2 * min(10, elections.lanes.map(\.name.cellWidth).max() ?? 3) + 3), rank: 1) { election in
                 .spans([Span("\(name(election.previous)) → ", .text), Span(election.leader.map(name(of:)) ?? "?", election.leader == nil ? .bad : .text)])
             },
-            Column("CAUSE", 20, rank: 4, isFlexible: true) { .text(cause(of: $0) + ($0.splitVotes > 0 ? ", split vote ×\($0.splitVotes)" : ""), .dim) },
+            Column("CAUSE", 20, rank: 4, isFlexible: true) { election in
+                let splits: Int = election.electedAt == nil ? 0 : election.splitVotes
+                return .text(cause(of: election) + (splits > 0 ? ", split vote ×\(splits)" : ""), .dim)
+            },
             Column("NO LEADER", 10, .right, rank: 1) { election in
                 if election.isSlowed { return .text("slowed", .warn) }
                 if election.electedAt == nil { return .text(Format.span(elections.clock.since(election.lostAt)), .bad) }

@@ -92,15 +92,15 @@ extension ElectionsScreen {
         }
         guard let (name, call) = writes.min(by: { $0.call.start < $1.call.start }) else { return nil }
         let wait: String = Format.span(world.elections.time.nodeTime(from: call.start, to: call.end))
-        let subject: String = "\(name)'s \(ClientText.safe(call.operation)) waited \(wait), and"
+        let subject: String = "\(name)'s \(ClientText.safe(call.operation))"
         let at: Moment = max(last, call.end)
         guard call.failure != nil else {
-            return Election.Step(at: at, glyph: "●", tone: .ok, text: "\(subject) is now committed")
+            return Election.Step(at: at, glyph: "●", tone: .ok, text: "\(subject) waited \(wait), and is now committed")
         }
-        let isWritten: Bool = call.revision > 0 || clients.finding(of: call)?.result == .written
-        let fate: String =
-            isWritten ? "written all the same" : ClientText.shortFate(of: call, clients.finding(of: call))
-        return Election.Step(at: at, glyph: "✕", tone: .warn, text: "\(subject) fails: \(fate)")
+        let finding = clients.finding(of: call)
+        let isWritten: Bool = call.revision > 0 || finding?.result == .written
+        let fate: String = isWritten ? ", but was written" : ": " + ClientText.shortFate(of: call, finding)
+        return Election.Step(at: at, glyph: "✕", tone: .warn, text: "\(subject) fails after \(wait)\(fate)")
     }
 
     private func impacts(of election: Election, on programs: [ClientProgram]) -> [ClientImpact] {
