@@ -53,8 +53,7 @@ import Testing
         var session = Self.failover(nodes: nodes)
         let layout = session.model.electionsScreen.layout
         let first = session.screen
-        for text in ["n3 took over from n1. No writes for 1,092 ms.", "killed", "♛ n3", "n3 asks for votes; n2"]
-        {
+        for text in ["n3 took over from n1. No writes for 1,092 ms.", "killed", "♛ n3", "n3 asks for votes; n2"] {
             #expect(first.contains(text), "\(text)\n\(first)")
         }
         #expect(first.contains("n3 leads term 12") && (nodes == 5 || first.contains("worst: catalog")), "\(first)")
