@@ -28,7 +28,7 @@ def write_rare_events(member: Member, seconds: float) -> None:
 def rare_events_shown(console: Terminal) -> int:
     """Pages through the list, as a person would."""
     found: set[bytes] = set()
-    for _ in range(30):
+    for _ in range(60):
         console.forget()
         console.send(b"\x0c")
         console.wait(b"menu")

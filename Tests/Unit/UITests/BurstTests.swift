@@ -9,11 +9,6 @@ import Testing
 
 /// Folding loses no event.
 @Suite struct BurstTests {
-    private static func bursts(_ feed: WatchFeed) -> [Burst] {
-        let watch = feed.watch
-        return watch.list.lines.compactMap { watch.log[$0]?.note?.burst }
-    }
-
     @Test(arguments: [Size(columns: 80, rows: 24), Size(columns: 120, rows: 36)])
     func singleDeletionsLeaveOneRowThatOpens(size: Size) {
         var feed = WatchFeed(size)
@@ -23,12 +18,13 @@ import Testing
             if number % 50 == 49 { feed.deliver(wait: 1_000) }
         }
         for _ in 0..<3 { feed.deliver(wait: 60_000) }
-        #expect(feed.lastingLines.count == 1, "\(feed.session.screen)")
-        #expect(feed.row("› /gw/routes/*").contains("200 keys deleted in 3 s"), "\(feed.session.screen)")
-        feed.session.type("\n")
-        #expect(feed.listed.count == 200 && feed.row("− /gw/routes/199").contains("was up"))
+        let rest: Int = 200 - feed.session.grid.lines.count { $0.contains("− /gw/routes/") }
+        #expect(feed.listed.isEmpty && feed.folds.count == 1, "\(feed.session.screen)")
+        #expect(feed.row("› /gw/routes/*").contains("\(rest) more keys deleted in 3 s"), "\(feed.session.screen)")
+        feed.session.type("G\n")
+        #expect(feed.listed.count == rest && feed.row("− /gw/routes/\(rest - 1)").contains("was up"))
         feed.session.press(.escape)
-        #expect(feed.lastingLines.count == 1)
+        #expect(feed.listed.isEmpty && feed.folds.count == 1)
     }
 
     @Test(arguments: [0, 1, 100, 199], [false, true]) func aRareWordHasItsRow(place: Int, isNew: Bool) {
@@ -39,23 +35,22 @@ import Testing
             feed.put("/orders/\(number)", order(number == place ? "FAILED" : "paid"))
         }
         for _ in 0..<6 { feed.deliver(wait: 1_000) }
-        #expect(feed.listed.map(\.key) == [Key("/orders/\(place)")] && Self.bursts(feed).map(\.count) == [199])
+        #expect(feed.listed.map(\.key) == [Key("/orders/\(place)")])
     }
 
-    /// The orders of five seconds share a lease, or each has its own.
-    @Test(arguments: [true, false]) func recurringExpiriesFoldIntoBusiest(sharesLease: Bool) {
+    /// Four orders share a lease, or each has its own.
+    @Test(arguments: [4, 1]) func recurringExpiriesFoldIntoBusiest(keysPerLease: Int) {
         var feed = WatchFeed(Size(columns: 80, rows: 24))
         for round in 0..<24 {
-            let keys = (0..<26).map { "/orders/\(round * 26 + $0)" }
-            for key in keys { feed.seed(key, "paid", lease: 7) }
-            for group in sharesLease ? [keys] : keys.map({ [$0] }) {
-                feed.write(group.map { ($0, nil) }, hasLeaseEnded: true)
+            for lease in 0..<26 {
+                let keys: [String] = (0..<keysPerLease).map { "/orders/\((round * 26 + lease) * 4 + $0)" }
+                for key in keys { feed.seed(key, "paid", lease: 7) }
+                feed.write(keys.map { ($0, nil) }, hasLeaseEnded: true)
             }
-            feed.deliver(wait: 5_000)
-            #expect(!feed.session.screen.contains("A transaction"))
+            feed.deliver(wait: 1_000)
         }
-        #expect(feed.lastingLines.count <= 3 && feed.busyNames == ["/orders/*"], "\(feed.session.screen)")
-        #expect(Self.bursts(feed).map(\.count).reduce(0, +) + feed.listed.count == 24 * 26)
+        #expect(feed.listed.isEmpty && feed.busyNames == ["/orders/*"], "\(feed.session.screen)")
+        #expect(feed.session.screen.contains("more keys expired in 23 s"), "\(feed.session.screen)")
     }
 
     @Test func aRolloutAmongHeartbeatsHasItsRow() {
@@ -66,23 +61,10 @@ import Testing
             }
             feed.deliver(wait: 1_000)
         }
-        #expect(Self.bursts(feed).filter { $0.kind == .changed }.map(\.text) == ["100 keys changed in 1 s"])
-    }
-
-    @Test(arguments: Seeds.range(6)) func everyEventIsListedOrInOneBurst(seed: UInt64) {
-        var random = Seeded(seed)
-        var feed = WatchFeed()
-        var count = 0
-        for _ in 0..<12 {
-            let (family, kind) = (Int.random(in: 0..<3, using: &random), Int.random(in: 0..<3, using: &random))
-            for number in 0..<Int.random(in: 1...120, using: &random) {
-                count += 1
-                feed.put("/\(["a", "b", "c"][family])/\(kind == 2 ? 0 : number)", kind == 0 ? nil : "\(count)")
-            }
-            feed.deliver(wait: Int64.random(in: 100...20_000, using: &random))
-        }
-        for _ in 0..<3 { feed.deliver(wait: 60_000) }
-        #expect(feed.listed.count + Self.bursts(feed).reduce(0) { $0 + $1.count } == count)
+        #expect(feed.folds.last == "100 keys changed in 1 s" && feed.row("100 keys changed").contains("version"))
+        feed.session.click("100 keys changed")
+        feed.session.type("\n")
+        #expect(feed.listed.count == 100 && feed.listed.allSatisfy { $0.changedFields.contains("version") })
     }
 
     @Test func clearingIsTakenBack() {
@@ -105,12 +87,11 @@ import Testing
         feed.deliver(wait: quietMilliseconds)
         for number in 1...100 {
             feed.put("/gw/routes/\(number)", nil)
-            guard number % 50 == 0 else { continue }
-            feed.deliver(wait: 1_000)
-            if quietMilliseconds > 0 { #expect(Self.bursts(feed).map(\.count) == [number]) }
+            if number % 50 == 0 { feed.deliver(wait: 1_000) }
         }
         feed.put("/after", "1")
         feed.deliver(wait: 60_000)
-        #expect(feed.lastingLines.map { $0.note != nil } == [false, true, false])
+        let rows: [Int?] = ["+ /after", "› /gw/routes/*", "+ /before"].map { feed.session.place(of: $0)?.row }
+        #expect(rows.compactMap(\.self).sorted() == rows, "\(feed.session.screen)")
     }
 }

@@ -39,6 +39,12 @@ struct WatchFeed {
         }
     }
 
+    /// The texts of the rows that count events, oldest first.
+    var folds: [String] {
+        let watch = watch
+        return watch.list.lines.compactMap { watch.fold(in: .init(line: $0)) }.map { watch.texts(of: $0)[0] }
+    }
+
     var busyNames: [String] {
         let watch = watch
         return watch.busy.panel.rows.compactMap { watch.families[$0] }.map { Format.text($0.name) }
@@ -92,8 +98,11 @@ struct WatchFeed {
         while !watch.unjudged.isEmpty { session.act(.tick) }
     }
 
-    /// The row of the screen with this text.
-    func row(_ text: String) -> String { session.grid.lines.first { $0.contains(text) } ?? "" }
+    /// The row of the screen with this text, without the frame at its end.
+    func row(_ text: String) -> String {
+        let line: String = session.grid.lines.first { $0.contains(text) } ?? ""
+        return String(line.reversed().drop(while: " │┃".contains).reversed())
+    }
 
     var selectedRow: String { session.grid.lines.first { $0.hasPrefix("▸") } ?? "" }
 

@@ -112,14 +112,16 @@ extension WatchScreen {
         if panel == .change, state.detailed == .busy, state.detail.isWhole(showsSecrets: console.showsSecrets) {
             return
         }
+        // Nobody reads a change that the next one replaces within a second.
+        let isRead: Bool = isChosen || session.traffic.rates(at: now).events < 1
         defer {
-            // Nobody reads a change that the next one replaces within a second.
-            let isRead = isChosen || session.traffic.rates(at: now).events < 1
             state.sessions[index].mostDetailRows = isRead ? max(session.mostDetailRows, state.detail.rows.count) : 0
         }
-        if let burst = selectedBurst(in: session) { return state.detail.show(burst) }
+        if let fold = selectedFold(in: session) { return state.detail.show(fold, of: session) }
+        var room: Size = Size(columns: place.content.columns, rows: place.content.rows)
+        if isRead { room.rows = max(room.rows, WatchLayout.detailRows(in: bodyRect).upperBound - 2) }
         state.detail.show(
-            subject(in: session), of: family, watch: session.id, isChosen: isChosen, columns: place.content.columns,
+            subject(in: session), of: family, watch: session.id, isChosen: isChosen, room: room,
             showsSecrets: console.showsSecrets)
     }
 

@@ -55,8 +55,8 @@ extension WatchScreen {
             state.sessions[index].list.close()
         } else if state.sessions[index].list.isHeld {
             state.sessions[index].list.follow()
-        } else if state.sessions[index].selection.burst != nil {
-            state.sessions[index].selection.burst = nil
+        } else if state.sessions[index].selection.part != nil {
+            state.sessions[index].selection.part = nil
         } else if state.sessions[index].selection.family != nil {
             state.sessions[index].selection.family = nil
         } else {
@@ -93,7 +93,7 @@ extension WatchScreen {
             state.sessions[index].list.hold()
             panel = .stream
         case .clear:
-            state.sessions[index].clear(at: now)
+            state.sessions[index].clear()
             say("cleared · b restores the events", keys: ["b"])
         case .restore:
             state.sessions[index].selection.firstLine = 0
@@ -129,13 +129,16 @@ extension WatchScreen {
         }
         if panel == .busy, let family = state.sessions[index].busy.panel.selected {
             state.sessions[index].list.follow()
-            state.sessions[index].selection.burst = nil
+            state.sessions[index].selection.part = nil
             state.sessions[index].selection.family = family
         }
         guard panel == .stream else { return panel = .stream }
-        if let burst = selectedBurst(in: state.sessions[index]) {
+        if let fold = selectedFold(in: state.sessions[index]) {
+            guard state.sessions[index].selection.folds, fold.bursts != [nil] else {
+                return say("these events were dropped to save memory", .dim)
+            }
             state.sessions[index].list.follow()
-            state.sessions[index].selection.burst = burst
+            state.sessions[index].selection.part = state.sessions[index].part(for: fold)
             return
         }
         guard let subject = subject(in: state.sessions[index]) else { return }

@@ -103,8 +103,8 @@ extension WatchScreen {
 
     private var changeObstacle: Obstacle? {
         guard let session = state.selected else { return watchObstacle }
-        if selectedBurst(in: session) != nil {
-            return Obstacle("this row is a burst: Enter lists its events", keys: ["Enter"])
+        if selectedFold(in: session) != nil {
+            return Obstacle("this row counts folded events: Enter lists them", keys: ["Enter"])
         }
         return subject(in: session) == nil ? "no change is selected" : nil
     }

@@ -81,6 +81,6 @@ extension WatchScreen {
 extension WatchSession {
     /// The user has chosen some of its events in the Watch view.
     fileprivate var isNarrowed: Bool {
-        !selection.filter.terms.isEmpty || selection.family != nil || selection.burst != nil
+        !selection.filter.terms.isEmpty || selection.family != nil || selection.part != nil
     }
 }

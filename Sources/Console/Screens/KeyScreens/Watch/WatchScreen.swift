@@ -33,7 +33,7 @@ package struct WatchScreen: Screen {
         switch verb {
         case .open where panel == .stream:
             guard let row = session.list.current, row.change == nil else { return nil }
-            if session.burst(in: row) != nil { return "events" }
+            if session.fold(in: row) != nil { return "events" }
             if session.list.opened?.line == row.line { return "close" }
             return session.log[row.line]?.changes.count ?? 0 > 1 ? "open" : nil
         case .own(OwnVerb(WatchVerb.plain)): return session.selection.isPlain ? "fold" : nil
@@ -47,8 +47,8 @@ package struct WatchScreen: Screen {
         clients.hasLedger || cluster.kind == .playground ? [.events, .writers] : .events
     }
 
-    func selectedBurst(in session: WatchSession) -> Burst? {
-        state.detailed == .stream ? session.burst(in: session.list.current) : nil
+    func selectedFold(in session: WatchSession) -> Fold? {
+        state.detailed == .stream ? session.fold(in: session.list.current) : nil
     }
 
     /// The event that the detail shows and that actions apply to.
@@ -66,22 +66,22 @@ package struct WatchScreen: Screen {
             let sample = session.busy.panel.selected.flatMap(session.sample)
             return sample.map { Subject(line: $0.line, changes: [$0.change]) }
         }
-        guard session.burst(in: row) == nil else { return nil }
+        guard session.fold(in: row) == nil else { return nil }
         // The newest line can be a note about the stream.
         if !session.list.isHeld,
-            let first = session.list.rowsInSight.first(where: { session.log[$0.line]?.note == nil })
+            let first = session.list.rowsInSight.first(where: { session.log[$0.line]?.changes.isEmpty == false })
         {
             row = first
         }
         guard let line = session.log[row.line], line.note == nil else { return nil }
-        let indexes = row.change.map { [$0] } ?? state.texts.listedChanges(of: line, in: session)
+        let indexes = row.change.map { [$0] } ?? session.listedChanges(of: line)
         return indexes.isEmpty
             ? nil : Subject(line: line, changes: indexes.map { line.changes[$0] }, isWhole: row.change == nil)
     }
 
     func selectedFamily(in session: WatchSession) -> KeyFamily? {
         let id = state.detailed == .busy ? session.busy.panel.selected : subject(in: session)?.changes[0].family
-        return (id ?? selectedBurst(in: session)?.family).flatMap { session.families[$0] }
+        return (id ?? selectedFold(in: session).flatMap(session.onlyBurst)?.family).flatMap { session.families[$0] }
     }
 }
 

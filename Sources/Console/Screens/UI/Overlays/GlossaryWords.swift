@@ -179,7 +179,7 @@ extension Glossary {
             "The number of changes that have arrived, and their rate over the last minute. Folded changes count, too.",
         "Busiest | busy | family | @watch":
             "Keys of one shape that change all the time in the same way. "
-            + "Their usual changes fold into one row as they age, and any other change stays listed.",
+            + "Above ten changes a second their usual ones fold into rows that count them, and the others stay listed.",
         "KEYS | @watch": "The keys below a prefix. In Busiest, the keys of the family that changed in the last minute.",
         "BYTES/S | @watch": "The bytes of keys and values that are written each second. They stay until a compaction.",
         "SAME | @watch":

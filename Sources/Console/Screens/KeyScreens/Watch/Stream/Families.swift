@@ -15,8 +15,6 @@ struct Families: Sendable {
 
     /// So many shapes that differ in one part become one family: `/hosts/alpha/load` joins `/hosts/*/load`.
     private static let wideningCount = 12
-    /// With a lower tally, a watch folds nothing: a person can read all of it.
-    private static let crowdCount = 30
 
     private(set) var all: [Int: KeyFamily] = [:]
     private var ids: [KeyShape: Int] = [:]
@@ -40,25 +38,23 @@ struct Families: Sendable {
         mutedCount > 0 && all[change.family].map { $0.isMuted && $0.covers(change.event.key) } == true
     }
 
-    /// Counts an event in its family, and folds it if it is usual. Events from before the watch have no rate.
+    /// Counts an event in its family. Events from before the watch have no rate.
     mutating func add(_ event: ReceivedEvent, line: StreamLine) -> KeptChange {
         let id = family(of: event.key, at: event.at)
-        var change = KeptChange(event, family: id, isInTransaction: line.eventCount > 1)
+        let change = KeptChange(event, family: id, isInTransaction: line.eventCount > 1)
         guard !line.isPast, let index = all.index(forKey: id) else { return change }
         if !change.isOwn { total.add(at: event.at) }
         let (known, hasRoom) = (all.values[index].keys.count, keyCount < Limit.keys)
         all.values[index].count(change, line: line.number, hasRoom: hasRoom)
         keyCount += all.values[index].keys.count - known
-        fold(&change, line: line.number, at: event.at)
         return change
     }
 
     /// Folds a change if it is usual now. The first events of a busy key are rare until more have come.
     mutating func fold(_ change: inout KeptChange, line: Int, at now: Moment) {
         if all[change.family] == nil { change.family = family(of: change.event.key, at: now) }
-        let count = total.count(at: now)
-        guard count >= Self.crowdCount || change.isOwn, let index = all.index(forKey: change.family),
-            all.values[index].isUsual(change, total: count, at: now)
+        guard let index = all.index(forKey: change.family),
+            all.values[index].isUsual(change, total: total.count(at: now), at: now)
         else { return }
         change.burst = bursts.add(change, line: line, shape: all.values[index].shape)
         all.values[index].fold(change.event.key, at: now)

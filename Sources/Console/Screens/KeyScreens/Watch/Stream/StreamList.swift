@@ -14,7 +14,7 @@ struct StreamList: Sendable {
     /// A fast list moves at most so often. A person cannot read more, and each new row costs a comparison.
     private static let paceMilliseconds: Int64 = 250
 
-    /// The numbers of the listed lines, ascending.
+    /// The numbers of the listed lines and folds, ascending.
     private(set) var lines = Deque<Int>()
     /// Lines from this number on are not shown yet.
     private(set) var end = 0
@@ -37,6 +37,8 @@ struct StreamList: Sendable {
     // MARK: Lines
 
     private func place(of line: Int) -> Int { lines.partitioningIndex { $0 >= line } }
+
+    func line(after number: Int) -> Int? { lines.dropFirst(place(of: number + 1)).first }
 
     mutating func set(_ line: Int, isListed: Bool) {
         let place = place(of: line)

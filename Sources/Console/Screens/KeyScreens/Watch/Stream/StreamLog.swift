@@ -13,6 +13,8 @@ struct KeptChange: Sendable {
     var family: Int
     /// The ID of the burst that it is folded into.
     var burst: Int?
+    /// It passed the selection that judged its line.
+    var isPassing = true
     /// The size of its value, once both values were dropped to save memory.
     private(set) var droppedBytes: Int?
     /// Both values, and the whole event. They are stored, so that a pass over all events reads no other memory.
@@ -39,6 +41,19 @@ struct KeptChange: Sendable {
     }
 }
 
+/// Events of one burst that were dropped to save memory. The next line that stays keeps their count.
+struct DroppedEvents: Sendable {
+    /// A line keeps the events of further bursts under no burst.
+    fileprivate static let limit = 12
+
+    fileprivate(set) var burst: Int?
+    let isOwn: Bool
+    fileprivate(set) var events: EventSpan
+    /// The selection that has judged them all, and how many passed it.
+    fileprivate(set) var listing: Int?
+    fileprivate(set) var passingCount: Int
+}
+
 /// One revision of a watch, or a note about the stream.
 struct StreamLine: Sendable {
     struct Note: Sendable {
@@ -46,8 +61,6 @@ struct StreamLine: Sendable {
         var isBad: Bool
         /// It reports an election or an interruption, and no lost event. The Overview shows those elsewhere.
         var isPassing = false
-        /// The line stands for the folded events of a burst.
-        var burst: Burst?
     }
 
     enum Writer: Sendable {
@@ -79,7 +92,15 @@ struct StreamLine: Sendable {
     var writtenBy: Moment?
     /// The filter has not judged it yet.
     var isNew = true
+    /// The `listingCount` of the selection that has judged it, and the result.
+    var listing: Int?
+    var isListed = false
+    /// It came in a stream that is too fast to read, so its usual events fold.
+    var isFast = false
+    /// The events that were dropped from it, and since the line before it.
+    var dropped: [DroppedEvents] = []
 
+    var hasRareChange: Bool { changes.contains { $0.isPassing && !$0.isFolded } }
     var weightBytes: Int { changes.reduce(note == nil ? 0 : 400) { $0 + $1.weightBytes } }
 }
 
@@ -96,7 +117,7 @@ struct StreamLog: Sendable {
         case family(Int)
     }
 
-    /// The numbers between two lines are free for the rows of bursts, which are known only later.
+    /// The numbers between two lines are free for the rows of folds.
     private static let numberStep = 64
 
     /// By ascending number.
@@ -124,33 +145,19 @@ struct StreamLog: Sendable {
         weightBytes += line.weightBytes
     }
 
-    /// Inserts a note behind a line, which may have been dropped.
-    /// - Returns: the number of the note.
-    mutating func insert(_ note: StreamLine.Note, at time: Moment, after earlier: Int) -> Int {
-        let number = (earlier + 1..<nextNumber).first { index(of: $0) == nil } ?? nextNumber
-        if number == nextNumber { nextNumber += Self.numberStep }
-        let line = StreamLine(number: number, at: time, note: note)
-        lines.insert(line, at: lines.partitioningIndex { $0.number > number })
-        weightBytes += line.weightBytes
-        return number
-    }
-
     /// Does nothing below the limit. Above it, two passes over all lines free a quarter of the limit.
     /// - Parameters:
     ///   - spared: the lines that stay whole, and do not count.
-    ///   - listed: the numbers of the lines in the list, ascending.
+    ///   - shownEnd: listed lines from this number on are not shown yet.
+    ///   - listing: the `listingCount` of the present selection.
     /// - Returns: whether it has dropped anything.
-    mutating func trim(limitBytes: Int, spared: Set<Int>, listed: some Sequence<Int>) -> Bool {
+    mutating func trim(limitBytes: Int, spared: Set<Int>, shownEnd: Int, listing: Int) -> Bool {
         guard weightBytes > limitBytes,
             weightBytes - spared.reduce(0, { $0 + (self[$1]?.weightBytes ?? 0) }) > limitBytes
         else { return false }
-        var rows = listed.makeIterator()
-        var row = rows.next()
-        var isListed = [Bool](repeating: false, count: lines.count)
+        let isListed: [Bool] = lines.map { $0.isListed && $0.number < shownEnd }
         var used: [Shelf: Int] = [:]
         for index in lines.indices where !spared.contains(lines[index].number) {
-            while let number = row, number < lines[index].number { row = rows.next() }
-            isListed[index] = row == lines[index].number
             if lines[index].note != nil { used[.rareRows, default: 0] += lines[index].weightBytes }
             for place in lines[index].changes.indices {
                 let (large, weight) = (
@@ -161,14 +168,26 @@ struct StreamLog: Sendable {
             }
         }
         var excess = Self.excess(of: used, over: limitBytes / 4 * 3)
-        for index in lines.indices where !spared.contains(lines[index].number) {
-            trimLine(index, isListed: isListed[index], &excess)
+        var carried: [DroppedEvents] = []
+        for index in lines.indices {
+            for events in exchange(&lines[index].dropped, with: []) { carried.add(events, listing: listing) }
+            if !spared.contains(lines[index].number) {
+                trimLine(index, isListed: isListed[index], &excess) { carried.add($0, listing: listing) }
+            }
+            let isEmpty: Bool = lines[index].changes.isEmpty && lines[index].note == nil
+            if lines[index].note == nil, !lines[index].changes.contains(where: \.isPassing) {
+                lines[index].isListed = false
+            }
+            // The newest line stays even if it is empty.
+            if !isEmpty || index == lines.count - 1 { lines[index].dropped = exchange(&carried, with: []) }
         }
-        lines.removeAll { $0.changes.isEmpty && $0.note == nil }
+        lines.removeAll { $0.changes.isEmpty && $0.note == nil && $0.dropped.isEmpty }
         return true
     }
 
-    private mutating func trimLine(_ index: Int, isListed: Bool, _ excess: inout [Shelf: Int]) {
+    private mutating func trimLine(
+        _ index: Int, isListed: Bool, _ excess: inout [Shelf: Int], drop: (DroppedEvents) -> Void
+    ) {
         func takes(_ bytes: Int, from shelf: Shelf) -> Bool {
             guard let place = excess.index(forKey: shelf), excess.values[place] > 0 else { return false }
             excess.values[place] -= bytes
@@ -185,13 +204,17 @@ struct StreamLog: Sendable {
             lines[index].changes[place].dropValues()
             (freed, counts.values) = (freed + large, counts.values + 1)
         }
-        let count = lines[index].changes.count
+        let (count, one, listing) = (lines[index].changes.count, EventSpan(oneOf: lines[index]), lines[index].listing)
         lines[index].changes.removeAll { change in
             let (shelf, weight) = (change.shelf(isListed: isListed), change.weightBytes)
             guard takes(weight - change.largeValueBytes, from: shelf) else { return false }
             freed += weight
             if shelf == .rareRows { counts.rare += 1 } else { counts.busy += 1 }
             if change.droppedBytes != nil { counts.values -= 1 }
+            drop(
+                DroppedEvents(
+                    burst: change.burst, isOwn: change.isOwn, events: one, listing: listing,
+                    passingCount: change.isPassing ? 1 : 0))
             return true
         }
         // The rest of a large transaction must not keep its whole array.
@@ -215,6 +238,18 @@ struct StreamLog: Sendable {
             (left, weights) = (left - granted, weights - weight)
         }
         return excess
+    }
+}
+
+extension [DroppedEvents] {
+    fileprivate mutating func add(_ dropped: DroppedEvents, listing: Int) {
+        var new: DroppedEvents = dropped
+        if new.listing != listing { new.listing = nil }
+        if count >= DroppedEvents.limit, !contains(where: { $0.burst == new.burst }) { new.burst = nil }
+        let index: Int? = firstIndex { $0.burst == new.burst && $0.isOwn == new.isOwn && $0.listing == new.listing }
+        guard let index else { return append(new) }
+        self[index].events.add(new.events)
+        self[index].passingCount += new.passingCount
     }
 }
 

@@ -14,26 +14,17 @@ extension WatchSession {
         list.removeAll()
         listingCount += 1
         unjudged = Deque(uncleared.lazy.map(\.number))
-        (awaitingWriter, matchingFamilies, unfilteredCount) = ([], [], 0)
+        (awaitingWriter, matchingFamilies, unfilteredCount, runs) = ([], [], 0, [])
     }
 
     private var uncleared: ArraySlice<StreamLine> { log.lines.drop { $0.number < selection.firstLine } }
-
-    /// The burst that a line stands for.
-    func burst(in row: StreamList.Row?) -> Burst? { row.flatMap { log[$0.line]?.note?.burst } }
-
-    /// Where all events are listed, their burst needs no row.
-    private func isWanted(_ burst: Burst) -> Bool {
-        selection.folds && (selection.showsOwn || !burst.isOwn) && families[burst.family]?.isMuted != true
-            && selection.filter.passes(FilterRow(keys: [burst.name.bytes], kind: burst.kind))
-    }
 
     /// Judges one slice of the waiting lines.
     /// - Returns: the oldest line that has just arrived and is listed.
     mutating func judge() -> Int? {
         let (needsWriter, folds) = (selection.filter.needsWriter, selection.folds)
         let isFiltered = !selection.filter.terms.isEmpty
-        var (work, arrival) = (0, Int?.none)
+        var (work, arrival, oldest) = (0, Int?.none, Int.max)
         while work < Self.sliceWork, let number = unjudged.popLast() {
             guard let line = log[number], number >= selection.firstLine else { continue }
             work += Self.eventWork * line.changes.count
@@ -41,47 +32,44 @@ extension WatchSession {
                 awaitingWriter.append(number)
                 continue
             }
-            var isListed = line.note.map { note in note.burst.map { isWanted($0) } ?? true } ?? false
-            for change in line.changes where isWanted(change) {
-                let isRow = !(folds && change.isFolded)
-                guard isRow && !isListed || isFiltered && !matchingFamilies.contains(change.family),
-                    selection.filter.passes(change, in: line, work: &work)
-                else { continue }
+            var (isListed, isAnyPassing) = (line.note != nil, false)
+            for (index, change) in line.changes.enumerated() {
+                let passes: Bool = passes(change, in: line, work: &work)
+                if passes != change.isPassing { log.update(number) { $0.changes[index].isPassing = passes } }
+                guard passes else { continue }
                 if isFiltered { matchingFamilies.insert(change.family) }
-                if isRow { isListed = true }
+                (isListed, isAnyPassing) = (isListed || !(folds && change.isFolded), true)
             }
-            list.set(number, isListed: isListed || folds && recent.numbers.contains(number))
-            guard line.isNew else { continue }
-            log.update(number) { $0.isNew = false }
-            if isListed, line.note == nil, !line.isPast { arrival = min(number, arrival ?? number) }
+            let hasRow: Bool = isListed || isAnyPassing && recent.numbers.contains(number)
+            list.set(number, isListed: hasRow)
+            log.update(number) { [listingCount] in ($0.listing, $0.isListed, $0.isNew) = (listingCount, hasRow, false) }
+            oldest = min(oldest, number)
+            if isListed, line.isNew, line.note == nil, !line.isPast { arrival = min(number, arrival ?? number) }
         }
+        if oldest < .max { countFolds(from: oldest) }
         return arrival
     }
 
-    /// Whether a change is neither hidden nor muted.
-    func isWanted(_ change: KeptChange) -> Bool {
-        if let burst = selection.burst { return change.burst == burst.id }
-        if let id = selection.family { return change.family == id && families[id]?.covers(change.event.key) == true }
-        return (selection.showsOwn || !change.isOwn) && !families.isMuted(change)
+    /// Whether a change passes the selection, folded or not.
+    /// - Parameter work: grows by the cost.
+    func passes(_ change: KeptChange, in line: StreamLine, work: inout Int) -> Bool {
+        let family: Bool? = selection.family.map {
+            change.family == $0 && families[$0]?.covers(change.event.key) == true
+        }
+        return (family ?? !isHidden(change)) && selection.part?.contains(change.burst, in: line.number) != false
+            && selection.filter.passes(change, in: line, work: &work)
     }
 
     /// The indexes of the changes that a line's row stands for.
     func listedChanges(of line: StreamLine) -> [Int] {
-        guard line.changes.count > 1 else { return Array(line.changes.indices) }
-        var work = 0
-        let passing = line.changes.indices.filter {
-            isWanted(line.changes[$0]) && selection.filter.passes(line.changes[$0], in: line, work: &work)
-        }
-        let rare = passing.filter { !line.changes[$0].isFolded }
-        return selection.folds && !rare.isEmpty ? rare : passing
+        let omitsFolded: Bool = selection.folds && line.hasRareChange
+        return line.changes.indices.filter { line.changes[$0].isPassing && !(omitsFolded && line.changes[$0].isFolded) }
     }
 
     /// The kept events that pass the filter, folded or not, oldest first.
     var passingChanges: [KeptChange] {
         var work = 0
-        return uncleared.flatMap { line in
-            line.changes.filter { isWanted($0) && selection.filter.passes($0, in: line, work: &work) }
-        }
+        return uncleared.flatMap { line in line.changes.filter { passes($0, in: line, work: &work) } }
     }
 
     /// - Parameter isFocused: the list has the keyboard. It then has all families, and keeps their order.

@@ -20,29 +20,44 @@ package struct WatchSession: Sendable {
 
     /// The settings that decide which events are listed.
     struct Selection: Sendable {
+        /// The events behind the row of a fold.
+        struct Part: Sendable {
+            var name: String
+            /// nil: all bursts but the other ones, which have their own rows.
+            var burst: Int?
+            var lines: ClosedRange<Int> = 0...Int.max
+            var otherBursts: [Int] = []
+
+            func contains(_ id: Int?, in line: Int) -> Bool {
+                guard let id, lines.contains(line) else { return false }
+                return id == burst ?? id && !otherBursts.contains(id)
+            }
+        }
+
         var filter = Filter()
         /// Busy keys are listed too.
         var isPlain = false
         var showsOwn = false
         /// Only this family is listed, with all its events.
         var family: Int?
-        /// Only the events of this burst are listed.
-        var burst: Burst?
+        /// Only these events are listed.
+        var part: Part?
         /// Lines before this number are cleared. They stay in the log, so that they can come back.
         var firstLine = 0
 
-        var folds: Bool { !isPlain && family == nil && burst == nil && !filter.selects }
+        var folds: Bool { !isPlain && family == nil && part == nil && !filter.selects }
     }
 
     /// The limit for the events of all watches in the Watch view, by `weightBytes`.
     static let limitBytes = 24 << 20
     static let pinLimit = 6
+    /// A person can follow ten rows a second. The rest is a margin for uneven arrival.
+    private static let readable: (count: Int, time: TimeSpan) = (60, .seconds(5))
 
     package let id: WatchID
     let target: WatchTarget
     let fromRevision: Revision?
     let openedAt: Moment
-    private var clearedAt: Moment?
     /// The console chose `fromRevision`, to have something to show. A compaction before the opening is not a gap.
     var isLookingBack = false
     package var state = State.opening
@@ -63,6 +78,9 @@ package struct WatchSession: Sendable {
     /// Events that came too fast for a comparison of their fields.
     private(set) var uncomparedCount = 0
     private(set) var traffic = Traffic()
+    /// The newest lines that are neither hidden nor muted, within `readable`.
+    private var arrivals = Deque<(line: Int, at: Moment)>()
+    private var lastFastLine = -1
 
     var log = StreamLog()
     var families = Families()
@@ -70,6 +88,8 @@ package struct WatchSession: Sendable {
     var alarm = Alarm.off
     var list = StreamList()
     var recent = RecentLines()
+    /// Oldest first. None is empty.
+    var runs: [FoldRun] = []
     var busy = BusyList()
     var selection = Selection() { didSet { relist() } }
 
@@ -133,8 +153,8 @@ package struct WatchSession: Sendable {
             guard let first = group.first else { continue }
             var line = StreamLine(number: log.nextNumber, at: first.at, revision: first.revision)
             (line.eventCount, line.isPast) = (group.count, first.revision <= past)
-            let changes = group.map { count($0, in: line) }
-            line.changes = changes
+            line.changes = group.map { [line] in count($0, in: line) }
+            if !line.isPast { fold(&line) }
             line.writtenBy = first.writtenBy
             lastEventRevision = first.revision
             add(line)
@@ -145,12 +165,34 @@ package struct WatchSession: Sendable {
     private mutating func count(_ event: ReceivedEvent, in line: StreamLine) -> KeptChange {
         let change = families.add(event, line: line)
         if change.isOwn { ownTotal += 1 } else { total += 1 }
-        if event.traits == nil, change.isFolded { uncomparedCount += 1 }
         guard !line.isPast else { return change }
         if !change.isOwn || selection.showsOwn { traffic.add(bytes: 0, isUnchanged: false, at: event.at) }
         for index in pins.indices where pins[index].id.key.bytes == event.kv.key { pins[index].add(event) }
         return change
     }
+
+    /// A readable stream is a plain tail. Hidden events fold at any rate, so that they do not displace the others.
+    private mutating func fold(_ line: inout StreamLine) {
+        if line.changes.contains(where: { !isHidden($0) }) {
+            arrivals.append((line.number, line.at))
+            while let first = arrivals.first, line.at.since(first.at).magnitude >= Self.readable.time {
+                arrivals.removeFirst()
+            }
+        }
+        if arrivals.count > Self.readable.count {
+            for earlier in arrivals.reversed().prefix(while: { $0.line > lastFastLine }) {
+                log.update(earlier.line) { $0.isFast = true }
+            }
+            arrivals.removeFirst()
+            (line.isFast, lastFastLine) = (true, line.number)
+        }
+        for index in line.changes.indices where line.isFast || isHidden(line.changes[index]) {
+            families.fold(&line.changes[index], line: line.number, at: line.at)
+            if line.changes[index].isFolded, line.changes[index].event.traits == nil { uncomparedCount += 1 }
+        }
+    }
+
+    func isHidden(_ change: KeptChange) -> Bool { change.isOwn && !selection.showsOwn || families.isMuted(change) }
 
     mutating func note(_ text: String, at now: Moment, isBad: Bool = false, isPassing: Bool = false) {
         let note = StreamLine.Note(text: text, isBad: isBad, isPassing: isPassing)
@@ -165,25 +207,22 @@ package struct WatchSession: Sendable {
     mutating func trim(limitBytes: Int) {
         let spared = Set([list.selected?.line, list.opened?.line].compactMap(\.self))
         let end = list.isHeld ? list.end : .max
-        guard log.trim(limitBytes: limitBytes, spared: spared, listed: list.lines.lazy.filter { $0 < end }) else {
-            return
-        }
+        guard log.trim(limitBytes: limitBytes, spared: spared, shownEnd: end, listing: listingCount) else { return }
         let (log, waiting) = (log, unjudged.count + awaitingWriter.count)
-        list.keep { log.index(of: $0) != nil }
+        list.keep { log[$0]?.isListed == true }
+        countFolds(from: 0)
         unjudged.removeAll { log.index(of: $0) == nil }
         awaitingWriter.removeAll { log.index(of: $0) == nil }
         if !selection.filter.terms.isEmpty { unfilteredCount += waiting - unjudged.count - awaitingWriter.count }
     }
 
-    mutating func clear(at now: Moment) {
-        listBursts(at: now, endsAll: true)
-        clearedAt = now
+    mutating func clear() {
         list.follow()
-        selection.burst = nil
+        selection.part = nil
         selection.firstLine = log.nextNumber
     }
 
-    /// Renews the samples, folds the first events of busy keys, and lists bursts. Called once a second.
+    /// Renews the samples, folds the first events of busy keys, and ends bursts. Called once a second.
     mutating func tick(at now: Moment) {
         tickedSecond = now.milliseconds / 1_000
         if tickedSecond % 10 == 0 { families.forget(at: now, keeping: selection.family) }
@@ -191,35 +230,16 @@ package struct WatchSession: Sendable {
         writers = writers.filter { families[$0.key] != nil }
         // Rows do not vanish while a person reads them.
         if selection.folds, !list.isHeld { foldFirstEvents(at: now) }
-        listBursts(at: now, endsAll: false)
-    }
-
-    /// A new burst gets its row at once, at its first event, and the row counts on. Traffic that was running when the
-    /// list began is news only when it stops, so its row is at its last event.
-    private mutating func listBursts(at now: Moment, endsAll: Bool) {
-        var bursts = exchange(&families.bursts, with: Bursts())
-        bursts.update(at: now, endsAll: endsAll) { burst, hasEnded in
-            let listed = burst.row.flatMap { log[$0]?.note?.burst }
-            let isNew = burst.row == nil && burst.began(after: clearedAt ?? openedAt)
-            if listed == nil {
-                guard isNew || hasEnded else { return }
-                let (time, line) = isNew ? (burst.first, burst.lines.lowerBound) : (burst.last, burst.lines.upperBound)
-                burst.row = log.insert(StreamLine.Note(text: "", isBad: false), at: time, after: line)
-            }
-            guard let row = burst.row, listed?.count != burst.count else { return }
-            log.update(row) { $0.note = StreamLine.Note(text: burst.text, isBad: false, burst: burst.summary) }
-            unjudged.append(row)
-        }
-        families.bursts = bursts
+        families.bursts.endQuietOnes(at: now)
     }
 
     private mutating func foldFirstEvents(at now: Moment) {
         // Taken out, so that the log's closure can change it in place.
         var taken = exchange(&families, with: Families())
         var work = 0
-        for number in list.lines.reversed() where work < 5_000 {
-            guard let line = log[number], now.since(line.at) < .minutes(2) || line.note != nil else { break }
-            guard !line.isPast else { continue }
+        for number in list.lines.reversed().prefix(5_000) where number <= lastFastLine && work < 5_000 {
+            guard let line = log[number], line.isFast else { continue }
+            guard now.since(line.at) < .minutes(2) else { break }
             work += line.changes.count
             var hasFolded = false
             log.update(number) { line in

@@ -53,9 +53,9 @@ extension WatchScreen {
             ValueText.plain($0.utf8)
         }
         if paths.isEmpty, others.isEmpty, let sample = session.sample(of: family.id),
-            let text = state.texts[sample.change]
+            let spans = state.texts.spans(of: sample.change, width: room, now: now, showsSecrets: console.showsSecrets)
         {
-            return text.spans(width: room, now: now, showsSecrets: console.showsSecrets)
+            return spans
         }
         let whole = (paths + others).joined(separator: ", ")
         let names = whole.cellWidth <= room ? paths : paths.map(ChangeText.lastName)

@@ -26,7 +26,8 @@ struct ChangeDetail: Sendable {
     private(set) var facts = ""
     private(set) var hasSecret = false
     private var source: Source?
-    private var columns = 0
+    /// The most that the panel can show.
+    private var room = Size(columns: 0, rows: 0)
     private var showsSecrets = false
 
     /// Whether it shows all of its change, with this setting.
@@ -34,7 +35,7 @@ struct ChangeDetail: Sendable {
 
     /// - Parameter isChosen: the person has selected the change. Only then are large values compared.
     mutating func show(
-        _ subject: WatchScreen.Subject?, of family: KeyFamily?, watch: WatchID, isChosen: Bool, columns: Int,
+        _ subject: WatchScreen.Subject?, of family: KeyFamily?, watch: WatchID, isChosen: Bool, room: Size,
         showsSecrets: Bool
     ) {
         guard let subject else { return self = ChangeDetail() }
@@ -43,9 +44,9 @@ struct ChangeDetail: Sendable {
         let fresh = Source(
             watch: watch, line: subject.line.number, key: changes[0].event.key, count: subject.changes.count,
             family: family?.id, isComplete: isChosen || isSmall)
-        guard fresh != source || columns != self.columns || showsSecrets != self.showsSecrets else { return }
+        guard fresh != source || room != self.room || showsSecrets != self.showsSecrets else { return }
         if fresh != source { cursor.select(0) }
-        (source, self.columns, self.showsSecrets, hasSecret, rows) = (fresh, columns, showsSecrets, false, [])
+        (source, self.room, self.showsSecrets, hasSecret, rows) = (fresh, room, showsSecrets, false, [])
         describe(subject)
         if let family, !family.isOneKey { addKeys(of: family) }
         var budgetBytes = 2 * ChangeText.limitBytes
@@ -64,10 +65,10 @@ struct ChangeDetail: Sendable {
         cursor.resize(to: rows.count)
     }
 
-    mutating func show(_ burst: Burst) {
+    mutating func show(_ fold: Fold, of session: WatchSession) {
         self = ChangeDetail()
-        (title, facts) = (Format.text(burst.name), burst.text)
-        rows = [[Span("↵", .key, .bold), Span(" lists the events of this burst.", .dim)]]
+        (title, facts) = (session.name(of: fold), session.texts(of: fold)[0])
+        if session.selection.folds { rows = [[Span("↵", .key, .bold), Span(" lists these events.", .dim)]] }
         cursor.resize(to: rows.count)
     }
 
@@ -100,7 +101,7 @@ struct ChangeDetail: Sendable {
     }
 
     private mutating func add(_ line: [Span], mark: Span? = nil) {
-        let parts = ValueDocument.wrapped(line, columns - (mark == nil ? 0 : 2))
+        let parts = ValueDocument.wrapped(line, room.columns - (mark == nil ? 0 : 2))
         rows += parts.map { (mark.map { [$0] } ?? []) + $0 }
     }
 
@@ -117,19 +118,26 @@ struct ChangeDetail: Sendable {
         defer { if hasNotes { add([Span("  … metadata.managedFields differ too", .faint)]) } }
         if texts.contains(where: { $0.lines != $0.coveredLines }) { hasSecret = true }
         let shown = texts.map { showsSecrets ? $0.lines : $0.coveredLines }
+        let coloured: [(Int) -> [Span]] = zip(shown, [event.previousValue, event.kv.value]).map(Self.coloured)
         let pairs = PairedLines(texts[0].lines, texts[1].lines).rows
         let runs = Array(pairs.chunked { $0.isSame == $1.isSame })
         if runs.count == 1, pairs[0].isSame {
             add([Span(change.kind == .changed ? "Only the formatting differs." : "The value is the same.", .dim)])
         }
+        let fits: Bool =
+            rows.count + pairs.count + pairs.count { !$0.isSame && $0.left != nil && $0.right != nil } <= room.rows
         for (index, run) in runs.enumerated() {
             if run.first?.isSame == true {
-                let head = runs.count == 1 ? run.count : index == 0 ? 0 : Self.contextCount
-                addSame(
-                    run.compactMap(\.right).map { shown[1][$0] }, head, index == runs.count - 1 ? 0 : Self.contextCount)
+                let head = fits || runs.count == 1 ? run.count : index == 0 ? 0 : Self.contextCount
+                addSame(run.compactMap(\.right), coloured[1], head, index == runs.count - 1 ? 0 : Self.contextCount)
                 continue
             }
-            let lines = run.map { pair in Self.marked(pair.left.map { shown[0][$0] }, pair.right.map { shown[1][$0] }) }
+            // Red and green show a difference. A value that comes or goes as a whole keeps its own colours.
+            let lines: [(old: [Span]?, new: [Span]?)] = run.map { pair in
+                shown.contains(where: \.isEmpty)
+                    ? (pair.left.map(coloured[0]), pair.right.map(coloured[1]))
+                    : Self.marked(pair.left.map { shown[0][$0] }, pair.right.map { shown[1][$0] })
+            }
             for line in lines.compactMap(\.old) { add(line, mark: Span("− ", .delete, .bold)) }
             for line in lines.compactMap(\.new) { add(line, mark: Span("+ ", .add, .bold)) }
         }
@@ -138,12 +146,21 @@ struct ChangeDetail: Sendable {
         }
     }
 
-    private mutating func addSame(_ lines: [String], _ head: Int, _ tail: Int) {
+    /// The lines of a value in the colours of Keys, by their index.
+    private static func coloured(_ lines: [String], of value: [UInt8]?) -> (Int) -> [Span] {
+        let plain: (Int) -> [Span] = { ValueText.spans(lines[$0].utf8) }
+        guard let value, !lines.isEmpty, value.count <= 2 * ChangeText.smallBytes else { return plain }
+        let mode: ValueMode = value.first == UInt8(ascii: "{") ? .json : ShownValue(value).modes[0]
+        let text: [UInt8] = Array(lines.joined(separator: "\n").utf8)
+        let rows: ValueDocument.Rows = ValueDocument(text, mode: mode, limit: .max, columns: 8 * text.count + 8).rows
+        return mode != .hex && rows.count == lines.count ? { rows[$0].spans } : plain
+    }
+
+    private mutating func addSame(_ lines: [Int], _ spans: (Int) -> [Span], _ head: Int, _ tail: Int) {
         let hidden = lines.count - head - tail
         for (index, line) in lines.enumerated() {
             if hidden < 2 || index < head || index >= head + hidden {
-                rows.append(
-                    [Span("  ")] + ValueText.spans(Format.fitted(ValueText.plain(line.utf8), columns - 2).utf8, .dim))
+                rows.append([Span("  ")] + spans(line))
             } else if index == head {
                 rows.append([Span("  … \(Format.count(hidden)) lines are the same", .faint)])
             }

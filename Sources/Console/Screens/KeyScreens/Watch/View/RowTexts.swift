@@ -18,10 +18,18 @@ struct RowTexts: Sendable {
         }
     }
 
-    private struct Listing {
-        /// The list is made again if this has changed.
-        var stamp: [Int]
-        var indexes: [Int]
+    private struct Entry {
+        let text: ChangeText
+        /// Keys draws the value in colours.
+        let isStructured: Bool
+
+        init(_ change: KeptChange) {
+            text = ChangeText(change)
+            let value: [UInt8] = change.event.kv.value
+            isStructured =
+                value.first == UInt8(ascii: "{")
+                || value.count <= ChangeText.smallBytes && [.json, .yaml].contains(ShownValue(value).modes[0])
+        }
     }
 
     /// A transaction's row looks at so many of its keys for a common change.
@@ -29,40 +37,54 @@ struct RowTexts: Sendable {
     /// Large values take turns, at this speed: a megabyte a second.
     private static let bytesPerMillisecond = 1_000
 
-    private var texts: [ID: ChangeText] = [:]
-    private var listings: [Int: Listing] = [:]
+    private var texts: [ID: Entry] = [:]
     /// The next large value is compared from then on.
     private var freeAt = Moment(milliseconds: 0)
     private var isWaiting = false
 
     var due: Moment? { isWaiting ? freeAt : nil }
-    var hasSecret: Bool { texts.values.contains(where: \.hasSecret) }
+    var hasSecret: Bool { texts.values.contains(where: \.text.hasSecret) }
 
-    /// nil: its turn has not come.
-    subscript(change: KeptChange) -> ChangeText? { texts[ID(change)] }
-
-    func listedChanges(of line: StreamLine, in session: WatchSession) -> [Int] {
-        guard let known = listings[line.number], known.stamp == Self.stamp(line, session) else {
-            return session.listedChanges(of: line)
-        }
-        return known.indexes
+    /// - Returns: nil if its turn has not come.
+    func spans(of change: KeptChange, width: Int, usual: [String] = [], now: Moment, showsSecrets: Bool) -> [Span]? {
+        guard let entry = texts[ID(change)] else { return nil }
+        let spans: [Span] = entry.text.spans(width: width, usual: usual, now: now, showsSecrets: showsSecrets)
+        return entry.isStructured ? spans.flatMap(Self.coloured) : spans
     }
 
-    private static func stamp(_ line: StreamLine, _ session: WatchSession) -> [Int] {
-        [session.id.number, session.listingCount, line.changes.count, line.changes.count(where: \.isFolded)]
+    /// Gives a new value the colours of Keys. A row has only a piece of the document, so no parser can read it.
+    private static func coloured(_ span: Span) -> [Span] {
+        guard span.style == .ink(.text) || span.style == .ink(.title), span.text.first != "…" else { return [span] }
+        func isSign(_ scalar: Unicode.Scalar) -> Bool { ["{", "}", "[", "]", ",", "↵"].contains(scalar) }
+        var spans: [Span] = []
+        var rest: Substring.UnicodeScalarView = span.text[...].unicodeScalars
+        while let first = rest.first {
+            let start: String.Index = rest.startIndex
+            rest.removeFirst()
+            var slot: Slot?
+            if isSign(first) || first == ":" || first == " " {
+                (rest, slot) = (rest.drop { isSign($0) || $0 == " " }, .jsonPunctuation)
+            } else if first == "\"" {
+                while let next = rest.popFirst(), next != "\"" { if next == "\\" { rest = rest.dropFirst() } }
+                slot = rest.first == ":" ? .jsonKey : .jsonString
+            } else {
+                while let next = rest.first, !isSign(next), !rest.starts(with: [":", " "]) { rest.removeFirst() }
+                if rest.first == ":" { slot = .jsonKey }
+            }
+            let token = String(span.text.unicodeScalars[start..<rest.startIndex])
+            spans.append(Span(token, slot ?? ColouredText(yaml: Array(token.utf8)).slots[0]))
+        }
+        return spans
     }
 
     mutating func prepare(_ rows: [StreamList.Row], in session: WatchSession, at now: Moment) {
-        var (fresh, freshListings) = ([ID: ChangeText](), [Int: Listing]())
+        var fresh: [ID: Entry] = [:]
         // One update compares about 4 ms' worth of small values, the first key of each row before the others.
         var budgetBytes = 64 << 10
         var wanted: [[KeptChange]] = []
         for row in rows {
             guard let line = session.log[row.line] else { continue }
-            let indexes = row.change.map { [$0] } ?? listedChanges(of: line, in: session)
-            if row.change == nil {
-                freshListings[row.line] = Listing(stamp: Self.stamp(line, session), indexes: indexes)
-            }
+            let indexes = row.change.map { [$0] } ?? session.listedChanges(of: line)
             wanted.append(indexes.prefix(Self.sampleCount).map { line.changes[$0] })
         }
         isWaiting = false
@@ -74,7 +96,7 @@ struct RowTexts: Sendable {
             if let known = texts[id] ?? fresh[id] {
                 fresh[id] = known
             } else if isLarge ? freeAt <= now : budgetBytes > 0 {
-                fresh[id] = ChangeText(change)
+                fresh[id] = Entry(change)
                 budgetBytes -= change.valueBytes + 200
                 if isLarge {
                     freeAt = now.later(by: .milliseconds(Int64(change.valueBytes / Self.bytesPerMillisecond)))
@@ -83,7 +105,7 @@ struct RowTexts: Sendable {
                 isWaiting = true
             }
         }
-        (texts, listings) = (fresh, freshListings)
+        texts = fresh
     }
 }
 

@@ -9,8 +9,8 @@ import QuarterdeckWidgets
 extension WatchScreen {
     func streamTitle(of session: WatchSession) -> [Span] {
         let selection = session.selection
-        let part = selection.burst?.name ?? selection.family.flatMap { session.families[$0]?.name }
-        let name = part.map { Format.text($0) } ?? session.target.title
+        let family: Key? = selection.family.flatMap { session.families[$0]?.name }
+        let name: String = selection.part?.name ?? family.map { Format.text($0) } ?? session.target.title
         return [
             Span(selection.filter.selects ? "Matches in " : "Changes to ", .title, .bold),
             Span(Format.fittedTail(name, max(10, size.columns / 3)), .text),
@@ -25,20 +25,14 @@ extension WatchScreen {
             facts.append(session.alarm == .bell ? "rings at a new row" : "freezes at a new row")
         }
         if !session.unjudged.isEmpty || !session.awaitingWriter.isEmpty { facts.append("filtering…") }
-        if selection.folds, case let rate = session.traffic.rates(at: now).events, rate > RecentLines.readableRate {
-            facts.append("newest of \(Format.rate(rate))/s")
-        }
         facts.append(Format.plural(Int64(list.lines.count), "row"))
-        if let burst = selection.burst?.row.flatMap({ session.log[$0]?.note?.burst }) {
-            facts.append("of a burst of \(Format.count(burst.count))")
-        }
         // A hint is one span with its key, since a narrow panel leaves facts out whole.
         var buttons: [String: Button] = [:]
         func offer(_ key: KeyPress, _ meaning: String) {
             facts.append("\(key.label) \(meaning)")
             buttons["\(key.label) \(meaning)"] = .key(key)
         }
-        if selection.family != nil || selection.burst != nil { offer(KeyPress(.escape), "shows all keys") }
+        if selection.family != nil || selection.part != nil { offer(KeyPress(.escape), "shows all keys") }
         if session.ownTotal > 0, !selection.showsOwn {
             offer("i", "shows \(Format.plural(Int64(session.ownTotal), "own write"))")
         }
@@ -58,16 +52,15 @@ extension WatchScreen {
         Rows
     >
     where Rows.Element == StreamList.Row {
-        let shown = Dictionary(inSight.compactMap { row in ShownRow(row, session, state.texts).map { (row, $0) } }) {
-            first, _ in first
-        }
+        let shown = Dictionary(
+            uniqueKeysWithValues: inSight.compactMap { row in ShownRow(row, session).map { (row, $0) } })
         func cell(
-            _ make: @escaping (ShownRow) -> TableCell, burst: @escaping (Burst) -> TableCell = { _ in .empty }
+            _ make: @escaping (ShownRow) -> TableCell, fold: @escaping (Fold) -> TableCell = { _ in .empty }
         ) -> (StreamList.Row) -> TableCell {
-            { shown[$0].map(make) ?? session.burst(in: $0).map(burst) ?? .empty }
+            { shown[$0].map(make) ?? session.fold(in: $0).map(fold) ?? .empty }
         }
         // The change gets the room that the keys do not need. Steps keep the columns from moving with each row.
-        let names = shown.values.map(\.name) + inSight.compactMap { session.burst(in: $0) }.map { Format.text($0.name) }
+        let names: [String] = shown.values.map(\.name) + inSight.compactMap(session.fold).map(session.name)
         let longest = names.map(\.cellWidth).max() ?? 0
         let keyWidth = min((longest + 9) / 8 * 8, max(14, room * (room < 100 ? 36 : 40) / 100))
         let (hasFractions, zone) = (room >= 110, timeZone)
@@ -75,26 +68,29 @@ extension WatchScreen {
             hasFractions ? Format.stamp(moment, zone: zone) : Format.clock(moment, zone: zone)
         }
         func bound(_ moment: Moment) -> String { "by " + Format.clock(moment, zone: zone) }
-        let hasBounds = inSight.contains { shown[$0]?.isLate ?? session.burst(in: $0)?.isLate ?? false }
+        let hasBounds = shown.values.contains(where: \.isLate)
         let times = cell { row in
             .text(row.isPart ? "" : row.isLate ? row.line.writtenBy.map(bound) : row.time.map(time), .faint)
-        } burst: { burst in
-            .text(burst.row.flatMap { session.log[$0] }.map { burst.isLate ? bound($0.at) : time($0.at) }, .faint)
+        } fold: { fold in
+            fold.events.isLate ? .empty : .text(time(fold.events.times.lowerBound), .faint)
         }
+        // A new burst is news. Other folds are as quiet as the traffic that they count.
+        func slot(_ fold: Fold) -> Slot { fold.newBurst == nil ? .dim : .text }
         let keys = cell { row in
             .fitted { key(row.name, isPart: row.isPart, in: session, room: $0) }
-        } burst: { burst in
-            .fitted { key(Format.text(burst.name), isPart: false, in: session, room: $0) }
+        } fold: { fold in
+            .fitted { [Span(Format.fitted(key: session.name(of: fold), $0), slot(fold))] }
         }
         let changes = cell { row in
             .fitted { change(of: row, in: session, room: $0) }
-        } burst: { burst in
-            let fields = burst.fields.map { ValueText.plain($0.utf8) }.joined(separator: ", ")
-            return .fitted { [Span(Self.longest(of: burst.texts, in: $0) + "  ", .text), Span(fields, .jsonKey)] }
+        } fold: { fold in
+            let fields: [String] = session.onlyBurst(of: fold)?.fields.map { ValueText.plain($0.utf8) } ?? []
+            let names: [Span] = fields.isEmpty ? [] : [Span("  " + fields.joined(separator: ", "), .jsonKey)]
+            return .fitted { [Span(Self.longest(of: session.texts(of: fold), in: $0), slot(fold))] + names }
         }
         var columns: [Column<StreamList.Row>] = [
             Column("TIME", hasFractions ? 12 : hasBounds ? 11 : 8, rank: 3, times),
-            Column("", 1, rank: 0, cell({ .spans([mark(of: $0)]) }, burst: { _ in .spans([Span("›", .accent)]) })),
+            Column("", 1, rank: 0, cell({ .spans([mark(of: $0)]) }, fold: { _ in .spans([Span("›", .accent)]) })),
             Column("KEY", keyWidth, rank: 1, keys),
             Column("CHANGE", 16, rank: 2, isFlexible: true, changes),
         ]
@@ -110,7 +106,7 @@ extension WatchScreen {
         }
         var table = Table(rows, columns, empty: emptyLines(session))
         table.remark = { row in
-            guard let line = session.log[row.line], let note = line.note, note.burst == nil else { return nil }
+            guard let line = session.log[row.line], let note = line.note else { return nil }
             let text = note.isBad ? Span("▲ " + note.text, .warn) : Span("── \(note.text) ──", .dim)
             return (0, room < 60 ? [text] : [Span(time(line.at) + " ", .faint), text])
         }
@@ -124,22 +120,9 @@ extension WatchScreen {
         case .live, .resuming: break
         }
         if !session.list.lines.isEmpty { return [.text("Newer rows wait: space shows them.", .faint, keys: ["space"])] }
-        if session.selection.burst != nil, session.selection.filter.terms.isEmpty {
-            return [[Span("Its events were dropped to save memory.", .faint)]]
-        }
         if !session.selection.filter.terms.isEmpty { return [[Span("no event matches the filter", .faint)]] }
-        guard session.selection.folds, !session.busy.panel.rows.isEmpty else {
-            if session.selection.firstLine > 0 {
-                return [.text("Cleared: b restores the events.", .faint, keys: ["b"])]
-            }
-            return [[Span("no change yet", .faint)], shopOffer].compactMap(\.self)
-        }
-        return [
-            [
-                Span("Only busy keys have changed. ", .faint), Span("v", .key, .bold),
-                Span(" lists every event.", .faint),
-            ]
-        ]
+        if session.selection.firstLine > 0 { return [.text("Cleared: b restores the events.", .faint, keys: ["b"])] }
+        return [[Span("no change yet", .faint)], shopOffer].compactMap(\.self)
     }
 
     private func mark(of row: ShownRow) -> Span {
@@ -160,7 +143,7 @@ extension WatchScreen {
     private func change(of row: ShownRow, in session: WatchSession, room: Int) -> [Span] {
         let usual = session.families[row.changes[0].family]?.commonFields(at: now) ?? []
         func spans(_ change: KeptChange, _ width: Int) -> [Span]? {
-            state.texts[change]?.spans(width: width, usual: usual, now: now, showsSecrets: console.showsSecrets)
+            state.texts.spans(of: change, width: width, usual: usual, now: now, showsSecrets: console.showsSecrets)
         }
         let endings = leaseEnds(of: row)
         let ending = endings.first ?? leaseChange(of: row)
@@ -265,9 +248,9 @@ private struct ShownRow {
     let isOpen: Bool
 
     /// nil for a note.
-    init?(_ row: StreamList.Row, _ session: WatchSession, _ texts: RowTexts) {
+    init?(_ row: StreamList.Row, _ session: WatchSession) {
         guard let line = session.log[row.line] else { return nil }
-        let indexes = row.change.map { [$0] } ?? texts.listedChanges(of: line, in: session)
+        let indexes = row.change.map { [$0] } ?? session.listedChanges(of: line)
         guard !indexes.isEmpty else { return nil }
         var counts = [Int](repeating: 0, count: ChangeKind.allCases.count)
         for index in indexes { counts[line.changes[index].kind.rawValue] += 1 }
@@ -304,16 +287,15 @@ extension ChangeKind {
         case .unchanged: "written unchanged"
         case .newLease: "given another lease"
         case .deleted: "deleted"
-        case .expired: "gone with a lease"
+        case .expired: "expired"
         }
     }
 
     var briefWord: String {
         switch self {
-        case .created, .changed, .deleted: word
+        case .created, .changed, .deleted, .expired: word
         case .unchanged: "rewritten"
         case .newLease: "changed"
-        case .expired: "gone"
         }
     }
 

@@ -15,6 +15,9 @@ struct WatchLayout: Hashable {
     /// The title, the titles of the columns and the blank row of a list.
     private static let frameRows = 3
 
+    /// The details grow with the window, and within these bounds with their content.
+    static func detailRows(in body: Rect) -> ClosedRange<Int> { body.rows / 4...body.rows * 2 / 5 }
+
     /// - Parameters:
     ///   - detailRows: those of the longest change so far.
     ///   - title: of the list of changes.
@@ -29,9 +32,7 @@ struct WatchLayout: Hashable {
         var rest = body
         if watches > 1 { list = rest.takeTop(min(watches + Self.frameRows, max(5, body.rows / 4))) }
         if SizeClass(body) != .small {
-            let wanted = max(3, detailRows, 4 * pinCount) + 2
-            let upper = rest.takeTop(rest.rows - rest.rows * 3 / 10, wanted: rest.rows, below: wanted)
-            change = exchange(&rest, with: upper)
+            change = rest.takeBottom((max(detailRows, 4 * pinCount) + 2).clamped(to: Self.detailRows(in: body)))
             if pinCount > 0 { pins = change.takeRight(body.columns * 45 / 100) }
         } else if pinCount > 0 {
             pins = rest.takeBottom(min(pinCount + 2, rest.rows / 3))

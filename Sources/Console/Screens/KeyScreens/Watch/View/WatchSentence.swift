@@ -83,36 +83,10 @@ extension WatchScreen {
         let replayed = session.unfinishedReplay.map { Span("at rev \(Format.count($0)) of \(end)", .warn) }
         let missed = session.gap.map { Span($0.text, .warn) } ?? replayed ?? Span("none missed", .ok)
         let speed = Span(rate >= 1 || session.hasRate(at: now) ? "\(Format.rate(rate)) events/s · " : "", .dim)
-        let texts = latest(in: session) + ["\(total) on \(name).", "\(total)."]
+        let texts = ["\(total) on \(name).", "\(total)."]
         return Sentence(
             line: Sentence.Line(tone: session.hasGap || replayed != nil ? .neutral : .good, texts: texts),
-            facts: [[Span("\(total) · ", .dim), speed, missed], [speed, missed], [missed]])
-    }
-
-    /// The newest rare change of the last minute, among folded ones.
-    private func latest(in session: WatchSession) -> [String] {
-        let lines = session.list.lines.suffix(8).compactMap { session.log[$0] }
-        guard session.selection.folds, !session.busy.panel.rows.isEmpty,
-            let line = lines.last(where: { $0.note == nil || $0.note?.burst != nil }),
-            !line.isPast, line.writtenBy == nil, line.note?.burst?.isLate != true, now.since(line.at) < .minutes(1)
-        else { return [] }
-        if let burst = line.note?.burst {
-            let name = Format.fitted(key: Format.text(burst.name), 40)
-            return [
-                "\(name): \(burst.text), \(Format.age(now.since(burst.last))) ago.", "\(name): \(burst.text).",
-            ]
-        }
-        let indexes = state.texts.listedChanges(of: line, in: session)
-        guard let first = indexes.first else { return [] }
-        let change = line.changes[first]
-        let keys: String = "\(Format.count(indexes.count)) keys"
-        let hasExpired: Bool = indexes.allSatisfy { line.changes[$0].kind == .expired }
-        let subject =
-            indexes.count > 1
-            ? (hasExpired ? "\(keys) went with their lease" : "A transaction changed \(keys)")
-            : "\(Format.fitted(key: Format.text(change.event.key), 50)) \(change.kind.phrase)"
-        let text = "\(subject) \(Format.age(now.since(line.at))) ago"
-        return (line.writer.name.map { ["\(text), by \($0)."] } ?? []) + [text + "."]
+            facts: [[speed, missed], [missed]])
     }
 
     /// The events that the watch has received, and cannot show in full.
