@@ -8,10 +8,20 @@ package struct Sentence: Hashable, Sendable {
         package var tone: Tone
         /// The same from the longest to the shortest text. The first one that fits is shown.
         package var texts: [String]
+        /// Says how to dismiss the line, and is never left out. The button of its last span takes the whole row.
+        package var hint: [Span] = []
 
         package init(tone: Tone, texts: [String]) {
             self.tone = tone
             self.texts = texts
+        }
+
+        /// A narrow window has only the key.
+        fileprivate func shownHint(in columns: Int) -> [Span] { columns < 50 ? Array(hint.prefix(1)) : hint }
+
+        /// The columns that are left for the text.
+        fileprivate func room(in columns: Int) -> Int {
+            columns - (hint.isEmpty ? 0 : shownHint(in: columns).cellWidth + 2)
         }
     }
 
@@ -33,7 +43,7 @@ package struct Sentence: Hashable, Sendable {
 
     /// It has a second line, or its first one is too long for a screen of that width.
     package func needsTwoRows(columns: Int) -> Bool {
-        next != nil || !line.texts.contains { $0.cellWidth <= columns - 2 * Rect.marginColumns }
+        next != nil || !line.texts.contains { $0.cellWidth <= line.room(in: columns - 2 * Rect.marginColumns) }
     }
 }
 
@@ -53,10 +63,19 @@ extension Sentence.Tone {
 }
 
 extension Canvas {
+    /// - Returns: the place of the line's text.
+    private mutating func drawHint(of line: Sentence.Line, _ rect: Rect, _ row: Int) -> Rect {
+        let place: Rect = rect.inset(columns: Rect.marginColumns, rows: 0)
+        if let click = line.hint.last?.button { button(Rect(column: rect.column, row: row, columns: rect.columns, rows: 1), click) }
+        let hint: [Span] = line.shownHint(in: place.columns)
+        spans(hint, place.endColumn - hint.cellWidth, row)
+        return Rect(column: place.column, row: row, columns: line.room(in: place.columns), rows: 1)
+    }
+
     /// - Parameter rect: one row, or two. A text that is too long for the first one is continued in the second.
     package mutating func sentence(_ sentence: Sentence, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        let place = rect.inset(columns: Rect.marginColumns, rows: 0), line = sentence.line, style = Style.ink(line.tone.look.slot, .bold)
+        let place = drawHint(of: sentence.line, rect, rect.row), line = sentence.line, style = Style.ink(line.tone.look.slot, .bold)
         let fitting = line.texts.first { $0.cellWidth <= place.columns }
         // Two rows have room for the remedy, which is often at the end.
         let long = line.texts.first { Format.wrapped($0, place.columns).count <= rect.rows } ?? line.texts.last ?? ""
@@ -69,6 +88,7 @@ extension Canvas {
         if !rest.isEmpty {
             self.text(rest.joined(separator: " "), place.column, rect.row + 1, width: place.columns, style)
         } else if let next = sentence.next {
+            let place = drawHint(of: next, rect, rect.row + 1)
             let look = next.tone.look, text = next.texts.first { $0.cellWidth <= place.columns } ?? next.texts.last ?? ""
             spans([look.mark], rect.column, rect.row + 1)
             self.text(text, place.column, rect.row + 1, width: place.columns, .ink(next.tone == .neutral ? .dim : look.slot))

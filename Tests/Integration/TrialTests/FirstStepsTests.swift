@@ -101,7 +101,7 @@ private final class Tourist {
         let label = line.text == "Enter" ? "↵" : line.text.first == "^" ? line.text.lowercased() : line.text
         let last = terminal.screen.rows - 1
         if line.text == "Enter" { try wait(for: line) { $0[last].contains("↵ run") } }
-        var found = place(of: label, in: [last, 1])
+        var found = place(of: label, in: label == "Esc" ? [2] : [last, 1])
         if found == nil {
             // At 80x24, the menu of Keys has no room for the other views. That of the Overview has.
             if label == "#" {

@@ -97,7 +97,7 @@ private struct Trial {
         trial.program.fail(call, ServiceError(.deadlineExceeded, "context deadline exceeded"))
         trial.pass(.seconds(80))
         #expect(ClientImpact(trial.seen, during: start...trial.now, now: trial.now).failedCount == 1)
-        #expect(trial.troubles == [.lostLease, .silent])
+        #expect(trial.troubles == [.lostLease])
     }
 
     @Test func aWatchIsBehindByTheNodesTime() {

@@ -124,7 +124,7 @@ private struct Trial {
         }
     }
 
-    private func troubles(ofCallsAt times: [Int64], readAt end: Int64) -> [ClientTrouble.Kind] {
+    private func troubles(ofCallsAt times: [Int64], readAt end: Int64, cutAt cut: Int64?) -> [ClientTrouble.Kind] {
         let nodes = ScriptedCluster()
         let (start, program) = (nodes.now, nodes.connect("job", process: 1))
         var book = ClientBook()
@@ -133,18 +133,27 @@ private struct Trial {
             program.put("/a")
             book.hear(.reports([nodes.nextReport()]))
         }
-        return book.troubles(at: Moment(microseconds: start + end * 1_000)).map(\.kind)
+        var cluster = ClientSurroundings()
+        let fault: Fault = .client(ClientFault(program: book.programs[0].id.number, name: "job", .cut(nil)))
+        if let cut {
+            cluster.faults = [ActiveFault(id: 1, fault: fault, since: Moment(microseconds: start + cut * 1_000))]
+        }
+        return book.troubles(at: Moment(microseconds: start + end * 1_000), in: cluster).map(\.kind)
     }
 
     @Test func aSilenceIsJudgedByTheHabitOfTheProgram() {
         let steady = Array(stride(from: Int64(0), to: 11_000, by: 100))
-        #expect(troubles(ofCallsAt: steady, readAt: 14_000).isEmpty)
-        #expect(troubles(ofCallsAt: steady, readAt: 18_000) == [.silent])
-        #expect(troubles(ofCallsAt: steady, readAt: 120_000).isEmpty, "it is idle")
-        #expect(troubles(ofCallsAt: [0, 2, 4, 6, 8, 10], readAt: 20_000).isEmpty, "a start is not a habit")
+        #expect(troubles(ofCallsAt: steady, readAt: 18_000, cutAt: 11_000) == [.silent])
+        #expect(troubles(ofCallsAt: [0, 2, 4, 6, 8, 10], readAt: 20_000, cutAt: 20).isEmpty, "a start is not a habit")
         let bursts = (0..<Int64(4)).flatMap { round in (0..<Int64(9)).map { round * 10_000 + $0 } }
-        #expect(troubles(ofCallsAt: bursts, readAt: 41_000).isEmpty)
-        #expect(troubles(ofCallsAt: bursts, readAt: 75_000) == [.silent])
+        #expect(troubles(ofCallsAt: bursts, readAt: 41_000, cutAt: 31_000).isEmpty)
+        #expect(troubles(ofCallsAt: bursts, readAt: 75_000, cutAt: 31_000) == [.silent])
+    }
+
+    @Test(arguments: [18_000, 61_000]) func anIdleProgramIsNotATrouble(end: Int64) {
+        let steady = Array(stride(from: Int64(0), to: 11_000, by: 100))
+        #expect(troubles(ofCallsAt: steady, readAt: end, cutAt: nil).isEmpty)
+        #expect(troubles(ofCallsAt: steady, readAt: end, cutAt: 17_000).isEmpty, "it was idle before the fault")
     }
 
     @Test func callsThatKeepFailingOnAFailedNodeAreATrouble() {

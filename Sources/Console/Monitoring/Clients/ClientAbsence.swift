@@ -22,6 +22,7 @@ package struct ClientSurroundings: Sendable {
     package var failures: [MemberID: String]
     /// The start of each failure, where it is known.
     package var starts: [MemberID: Moment] = [:]
+    package var faults: [ActiveFault] = []
 
     package init(names: [MemberID: String] = [:], failures: [MemberID: String] = [:]) {
         self.names = names
@@ -31,6 +32,16 @@ package struct ClientSurroundings: Sendable {
     /// Whether a member that the program used has failed, and did so by that time.
     func hasFailedNode(of program: ClientProgram, by time: Moment) -> Bool {
         program.rhythm.nodes.contains { failures[$0] != nil && starts[$0] ?? time <= time }
+    }
+
+    /// The same, or a fault has cut the program off or paused it.
+    func hasFault(of program: ClientProgram, by time: Moment) -> Bool {
+        let stops: [ClientFault.Effect] = [.pause, .cut(nil)] + program.rhythm.nodes.map { .cut($0) }
+        return hasFailedNode(of: program, by: time)
+            || faults.contains { active in
+                guard case .client(let fault) = active.fault, active.since <= time else { return false }
+                return stops.contains(fault.effect) && program.isCovered(by: fault)
+            }
     }
 
     /// The remedy for a program that has used only one member, if that one has failed and others could serve it.
@@ -89,7 +100,9 @@ extension ClientProgram {
             let connection = rhythm.nodes.count > 1 ? "its connections" : "its only connection"
             let loss = isOld ? "was last seen on a node that does not answer," : "lost \(connection)"
             facts.insert("\(label) \(loss) and \(silence).", at: 0)
-        } else if let rate = rhythm.figures(before: absence.time.lowerBound).map({ ClientText.rate($0.rate) }) {
+        } else if let rate = rhythm.figures(before: absence.time.lowerBound).map({ ClientText.rate($0.rate) }),
+            rate != "0"
+        {
             facts.insert(
                 "\(label) \(silence); it made \(rate) \(rate == "1" ? "call" : "calls") a second before.", at: 0)
         }

@@ -171,7 +171,7 @@ package struct ClientImpact: Sendable {
         guard waited > .zero else { return failures.map { "\(name) did not wait, but \($0) failed." } }
         let time = Format.span(waited)
         let wait = isWaiting ? "\(name) has waited \(time) so far" : "\(name) waited \(time)"
-        let since = answeredCount == 0 && !isWaiting && failedCount > 0 ? " None was answered after the fault." : ""
+        let since = answeredCount == 0 && !isWaiting && failedCount > 0 ? " It got no response after the fault." : ""
         return wait + (failures.map { ", and \($0) failed." } ?? ".") + since
     }
 }

@@ -17,13 +17,23 @@ package struct ClientTrouble: Hashable, Sendable {
         case relisting
     }
 
+    /// It stays the same while the trouble lasts, although its texts change.
+    package struct ID: Hashable, Sendable {
+        let kind: Kind
+        let program: ProgramSource
+        let subject: String
+    }
+
     package var kind: Kind
     package var program: ProgramSource
+    /// The range or the lease, if a program can have several troubles of its kind.
+    var subject: String = ""
     /// From the longest to the shortest.
     package var texts: [String]
     /// The time in which it began. nil: the speed of the cluster cannot cause it.
     package var onset: ClosedRange<Moment>?
 
+    package var id: ID { ID(kind: kind, program: program, subject: subject) }
     package var text: String { texts[0] }
     /// Its calls do not reach the cluster.
     package var isAbsence: Bool { kind == .lostConnection || kind == .silent }
@@ -48,10 +58,13 @@ extension ClientProgram {
         let outage = absenceTrouble(at: now, in: cluster) ?? failureTrouble(at: now, in: cluster)
         var troubles = outage.map { [$0] } ?? []
         guard report.summedPrograms == 0, isPresent(at: now) else { return troubles }
-        func add(_ kind: ClientTrouble.Kind, _ fact: String, _ detail: String, onset: ClosedRange<Moment>? = nil) {
+        func add(
+            _ kind: ClientTrouble.Kind, of subject: String = "", _ fact: String, _ detail: String,
+            onset: ClosedRange<Moment>? = nil
+        ) {
             let start = "\(label) \(fact)"
             let texts = [start + detail + ".", start + "."]
-            troubles.append(ClientTrouble(kind: kind, program: id, texts: texts, onset: onset))
+            troubles.append(ClientTrouble(kind: kind, program: id, subject: subject, texts: texts, onset: onset))
         }
         func age(_ start: Moment) -> String { Format.age(time.nodeTime(from: start, to: now)) }
         if let call = report.lastV2Call, now.since(call.start) < .minutes(1) {
@@ -62,26 +75,30 @@ extension ClientProgram {
         for watch in lostWatches where recent.contains(time.nodeTime(from: watch.end, to: now)) {
             let range = ClientText.range(watch.key, watch.rangeEnd)
             add(
-                .lostWatch, "has not watched \(range) for \(age(watch.end))",
+                .lostWatch, of: range, "has not watched \(range) for \(age(watch.end))",
                 ": \(ClientText.safe(watch.endReason))", onset: watch.end...watch.end)
         }
         if let lease = lostLease(at: now) {
-            let ttl = Format.period(lease.ttl)
+            let (name, ttl) = (Format.hex(lease.id), Format.period(lease.ttl))
             let keys = lease.keys.first.map { ", with \(Format.text($0.wrappedValue))" } ?? ""
             let life: TimeSpan = lease.ttl.clamped(to: .zero ... .seconds(86_400))
             let onset = lease.lastRenewal...max(lease.lastRenewal, time.moment(life, after: lease.lastRenewal))
             if lease.state == .gone {
                 let deleted: String = lease.keys.first.map { "; \(Format.text($0.wrappedValue)) was deleted" } ?? ""
-                add(.lostLease, "lost its lease (TTL \(ttl)) and did not get a new one", deleted, onset: onset)
+                add(
+                    .lostLease, of: name, "lost its lease (TTL \(ttl)) and did not get a new one", deleted, onset: onset
+                )
             } else {
-                add(.lostLease, "has not renewed its lease of \(ttl) for \(age(lease.lastRenewal))", keys, onset: onset)
+                add(
+                    .lostLease, of: name, "has not renewed its lease of \(ttl) for \(age(lease.lastRenewal))", keys,
+                    onset: onset)
             }
         }
         for watch in openWatches {
             guard let start = watch.lagStart, time.nodeTime(from: start, to: now) >= Self.watchLag else { continue }
             let range = ClientText.range(watch.key, watch.rangeEnd)
             let count = Format.plural(Int64(watch.behindRevisions), "revision")
-            add(.laggingWatch, "is \(age(start)) behind on \(range)", ": its watch lags by \(count)")
+            add(.laggingWatch, of: range, "is \(age(start)) behind on \(range)", ": its watch lags by \(count)")
         }
         if report.refusedLogins >= 5, now.since(report.lastRefusedLogin) < .seconds(30) {
             add(
@@ -89,30 +106,26 @@ extension ClientProgram {
                 ": wrong user or password")
         }
         for listing in report.listings where listing.count >= 10 && now.since(listing.lastRead) < .seconds(10) {
-            let fact =
-                "has listed \(ClientText.range(listing.key, listing.rangeEnd)) \(Format.count(listing.count)) times"
+            let range: String = ClientText.range(listing.key, listing.rangeEnd)
+            let fact: String = "has listed \(range) \(Format.count(listing.count)) times"
             add(
-                .relisting, "\(fact) in \(Format.age(now.since(listing.start)))",
+                .relisting, of: range, "\(fact) in \(Format.age(now.since(listing.start)))",
                 ", \(Format.bytes(listing.bytes)) each. A watch is cheaper")
         }
         return troubles
     }
 
-    /// A program may just have run out of work. So its silence must be longer, and leaves the headline sooner, unless
-    /// the nodes that it used have failed.
+    /// Most programs are idle at times, so a silence counts only with a fault or a lost connection. Without a fault,
+    /// the program may have ended on another machine, so it leaves the headline sooner.
     private func absenceTrouble(at now: Moment, in cluster: ClientSurroundings) -> ClientTrouble? {
         guard !report.hasEnded, let absence = absence(at: now) else { return nil }
         let usual = rhythm.usualPause ?? .zero
         let start = absence.time.lowerBound
-        let isExplained = cluster.hasFailedNode(of: self, by: time.moment(usual * 2 + .seconds(5), after: start))
-        let idle = max(.seconds(5), usual * 4)
-        let shortest = isExplained || absence.hasLostConnection ? .seconds(1) : idle
-        let longest = isExplained ? Self.memory : shortest + .minutes(1)
-        // Many programs read for some seconds when they start, and only watch afterwards.
-        let hasHabit = isPresent(at: now) && rhythm.age >= .seconds(10)
-        guard isExplained || absence.hasLostConnection || hasHabit,
-            absence.length >= shortest, absence.length <= longest
-        else { return nil }
+        let isExplained: Bool = cluster.hasFault(of: self, by: time.moment(usual * 2 + .seconds(5), after: start))
+        let longest: TimeSpan = isExplained ? Self.memory : .minutes(1)
+        guard isExplained || absence.hasLostConnection, (.seconds(1)...longest).contains(absence.length) else {
+            return nil
+        }
         let kind: ClientTrouble.Kind = absence.hasLostConnection ? .lostConnection : .silent
         let onset = start...max(start, time.moment(usual * 2 + .seconds(1), after: start))
         return ClientTrouble(kind: kind, program: id, texts: sentences(about: absence, in: cluster), onset: onset)

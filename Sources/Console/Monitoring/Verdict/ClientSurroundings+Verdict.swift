@@ -1,8 +1,9 @@
 import QuarterdeckModel
 
 extension ClientSurroundings {
-    package init(_ verdict: ClusterVerdict) {
+    package init(_ verdict: ClusterVerdict, faults: [ActiveFault]) {
         self.init()
+        self.faults = faults
         for member in verdict.members {
             names[member.id] = member.name
             starts[member.id] = member.since

@@ -42,6 +42,8 @@ package struct World: Sendable {
     package var hasClusterData = false
     package var clusterHeardAt: Moment?
     package var lag = ConsoleLag()
+    /// The troubles of programs that the user has dismissed, while they last.
+    package var dismissedTroubles: Set<ClientTrouble.ID> = []
     /// Newest last; at most `eventLimit`.
     package var events: [ClusterEvent] = []
     @Boxed package var rates = RateSeries()

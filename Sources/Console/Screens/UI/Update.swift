@@ -115,6 +115,10 @@ extension Model {
         console.members.show(cluster.members.map(\.id), at: now)
         if screen == .members { ignoreMove() }
         console.events.resize(to: events.count)
+        // A trouble that returns is a new warning.
+        if !world.dismissedTroubles.isEmpty {
+            world.dismissedTroubles.formIntersection(clients.troubles(at: now, in: clientSurroundings).map(\.id))
+        }
         shownScreen.settle(in: &self)
         if needsSecondLine != world.hasSecondLine {
             world.hasSecondLine.toggle()
@@ -229,13 +233,23 @@ extension Model {
             isEnlarged = false
             return true
         }
-        if shownScreen.stepBack(in: &self) || dropsChoice && dropChoice() { return true }
+        if shownScreen.stepBack(in: &self) || dropsChoice && (dismissWarning() || dropChoice()) { return true }
         if world.hasPresent, console.screen == .overview {
             ask(.leavePast)
             return true
         }
         guard console.screen != homeView else { return false }
         enter(homeView)
+        return true
+    }
+
+    /// - Returns: false if the headline shows no warning that can be dismissed.
+    private mutating func dismissWarning() -> Bool {
+        let sentence: Sentence = headline
+        let showsNext: Bool = world.hasSecondLine && !Sentence(line: sentence.line).needsTwoRows(columns: size.columns)
+        let hint: Span? = sentence.line.hint.last ?? (showsNext ? sentence.next?.hint.last : nil)
+        guard let choice = hint?.button?.choice as? Choice else { return false }
+        choice.apply(&self)
         return true
     }
 

@@ -75,16 +75,23 @@ extension ClusterReader {
         }
     }
 
-    package var clientSurroundings: ClientSurroundings { ClientSurroundings(verdict) }
+    package var clientSurroundings: ClientSurroundings { ClientSurroundings(verdict, faults: faults) }
 
-    /// The worst first.
+    /// The worst first, without the dismissed ones.
     package var clientTroubles: [ClientTrouble] {
-        if world.lag.isCatchingUp(at: now) { return [] }
-        return clients.programs.isEmpty ? [] : clients.troubles(at: now, in: clientSurroundings)
+        if world.lag.isCatchingUp(at: now) || clients.programs.isEmpty { return [] }
+        return clients.troubles(at: now, in: clientSurroundings).filter { !world.dismissedTroubles.contains($0.id) }
     }
 
+    /// One cause often gives a program several troubles, so they are dismissed together.
     package static func line(of trouble: ClientTrouble) -> Sentence.Line {
-        Sentence.Line(tone: .warning, texts: trouble.texts)
+        let dismissal: Button = .choice { model in
+            model.world.dismissedTroubles.formUnion(model.clientTroubles.filter { $0.program == trouble.program }.map(\.id))
+            model.say("dismissed · # marks the program until it recovers", .dim, keys: ["#"])
+        }
+        var line = Sentence.Line(tone: .warning, texts: trouble.texts)
+        line.hint = [Span("Esc", .key, .bold), Span(" dismisses", .dim).with(dismissal)]
+        return line
     }
 
     private static func sentence(of rescue: RescueNotice) -> Sentence {
