@@ -77,7 +77,7 @@ extension Integration.EtcdctlLineTests {
             let below = try await shell.paste([EtcdctlText.get(Key("--"), flags: ["--prefix", "--keys-only"])])
             #expect(below == Data("--\n\n--prefix\n\n".utf8))
 
-            // Deleted one by one, by prefix, and several at once with a word about the rest.
+            // Deleted one by one, by prefix, and several at once.
             let before = try await shell.content().count
             _ = try await shell.paste([
                 Self.line([.delete(KeyValue(key: [0x62, 0x00, 0xff]))]),
@@ -88,11 +88,32 @@ extension Integration.EtcdctlLineTests {
                 KeyEdit.delete(KeyValue(key: Array($0.utf8)))
             }
             let line = Self.line(marked)
-            #expect(line.hasSuffix("# if none changed; and 2 more"))
+            #expect(line.hasSuffix("# if none changed"))
             _ = try await shell.paste([line])
-            #expect(try await shell.content().count == before - 6)
+            #expect(try await shell.content().count == before - 8)
             _ = try await shell.paste([try Self.line(.delete(.folder(Key([]))))])
             #expect(try await shell.content().isEmpty)
+        }
+    }
+
+    @Test(arguments: EtcdRelease.allCases) func aWriteOfSeveralKeysIsOneRevision(release: EtcdRelease) async throws {
+        try await Shell.run(release) { shell in
+            let long: [UInt8] = Array("--".utf8) + Self.words.joined() + Self.words.joined()
+            var edits: [KeyEdit] = Self.words.enumerated().map {
+                .put(Key($1), $0 == 0 ? [] : Self.words[($0 * 7 + 3) % Self.words.count], over: nil)
+            }
+            edits[1].lease = ChangeSet.Grant.newID
+            var set: ChangeSet = ChangeSet("put", edits + [.put(Key("long"), long, over: nil)])
+            set.grant = ChangeSet.Grant(id: ChangeSet.Grant.newID, seconds: 600)
+            let written: Revision = try await shell.client.put(Array("long".utf8), long).header.revision
+            _ = try await shell.paste([EtcdctlText.write(set, revision: written)])
+            let keys: [KeyValue] = try await shell.client.range(RangeQuery(.prefix(Key([])))).kvs
+            #expect(keys.map(\.value) == set.edits.sorted { $0.key < $1.key }.map(\.value))
+            #expect(keys.allSatisfy { $0.modRevision == written + 1 })
+            #expect(keys.filter { $0.lease != 0 }.map(\.path) == [edits[1].key])
+            // A part of a write would not be atomic.
+            let many: [KeyEdit] = (0..<5_000).map { .put(Key("k\($0)"), [], over: nil) }
+            #expect(Self.line(many) == "# this write is too long for an etcdctl line")
         }
     }
 

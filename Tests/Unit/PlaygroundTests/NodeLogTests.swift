@@ -118,8 +118,8 @@ import Testing
         }
         while received.withLock({ $0.count < 2 }) { await Task.yield() }
         #expect(received.withLock { $0.map(\.text) } == [
-            "put: rev 8, took 0 ms · v=$(etcdctl get --rev=8 --print-value-only 'k' | base64) && [ \"$v\" ] && "
-                + "base64 -d <<< \"$v\" | head -c -1 | etcdctl put 'k'  # if it does not exist",
+            #"put: rev 8, took 0 ms · v1=$(etcdctl get --rev=8 --print-value-only --hex 'k') && [ "$v1" ] && "#
+                + #"printf '%s\n' '' 'put -- "k" "'"$v1"'"' '' '' | etcdctl txn  # if it does not exist"#,
             "put: refused: changed by another client, took 0 ms · # put 'k': a line cannot hold a value of 2.0 kB",
         ])
     }
