@@ -70,8 +70,8 @@ struct TreeView {
         }
     }
 
-    /// Draws the directory of the first row in sight, with its whole path. A row at the top level has its parent in
-    /// the title, or has none, so the row before it takes this place.
+    /// Draws the directory of the first row in sight, at its own depth and with its whole path. A row at the top level
+    /// has its parent in the title, or has none, so the row before it takes this place.
     private func drawParent(_ canvas: inout Canvas, of first: Int, _ place: Rect, names: Int) {
         let child = tree[first]
         let path = tree.directories(around: child.path).last { !child.isDirectory || $0 != child.path }
@@ -97,8 +97,7 @@ struct TreeView {
     private func indent(_ row: KeyRow) -> Int { 2 * max(0, row.depth - titleRows) }
 
     private func draw(_ canvas: inout Canvas, _ row: KeyRow, _ place: Rect, names: Int, isParent: Bool = false) {
-        let x = place.column + (isParent ? 0 : min(indent(row), place.columns / 2)), y = place.row,
-            end = place.endColumn
+        let x = place.column + min(indent(row), place.columns / 2), y = place.row, end = place.endColumn
         let isWide = place.columns >= KeyCells.wideTree
         switch row.kind {
         case .directory(let isExpanded, let count):
