@@ -14,7 +14,7 @@ public enum KeyPoint: Hashable, Sendable {
     package var isDirectory: Bool { if case .directory = self { true } else { false } }
 }
 
-/// A key that differs between two points.
+/// A key that has another value at two points, or exists at only one.
 public struct KeyDifference: Hashable, Sendable {
     public enum Kind: Hashable, Sendable { case added, changed, removed }
 
@@ -85,6 +85,8 @@ public struct DifferenceNews: Hashable, Sendable {
     public var preparation: String?
     /// Only the first part has it.
     package var snapshot: SnapshotFacts?
+    /// The revisions at which the two sides are read.
+    package var oldRevision: Revision = .zero, newRevision: Revision = .zero
 
     public init(found: [KeyDifference], counts: DifferenceCounts, scanned: Int64, isFinished: Bool, failure: String? = nil, preparation: String? = nil) {
         self.preparation = preparation

@@ -30,12 +30,11 @@ extension FakeCluster {
         }
     }
 
-    func differences(_ from: FakeCluster, _ to: FakeCluster, _ prefix: Key, byValue: Bool = false) -> [KeyDifference] {
+    func differences(_ from: FakeCluster, _ to: FakeCluster, _ prefix: Key) -> [KeyDifference] {
         let keys = Set((from.entries + to.entries).map(\.summary.key)).filter { $0.hasPrefix(prefix) }.sorted()
         return keys.compactMap { key in
             let old = from.entry(key)?.summary, new = to.entry(key)?.summary
-            if byValue, from.entry(key)?.value == to.entry(key)?.value { return nil }
-            return old?.modRevision == new?.modRevision ? nil : KeyDifference(old: old, new: new)
+            return from.entry(key)?.value == to.entry(key)?.value ? nil : KeyDifference(old: old, new: new)
         }
     }
 
@@ -49,7 +48,7 @@ extension FakeCluster {
             guard let from = point(from), let to = point(to) else {
                 return [.differences(id, DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: true, failure: "there is no file"))]
             }
-            var found = differences(from, to, prefix, byValue: byValue)
+            var found = differences(from, to, prefix)
             for (index, one) in found.enumerated() where !filter.isEmpty {
                 let row = FilterRow(one, isCopy: byValue, other: from.entry(one.key)?.value, present: to.entry(one.key)?.value)
                 found[index].isFilteredOut = !Filter(filter, for: .differences).passes(row)

@@ -8,6 +8,7 @@ import QuarterdeckTransfer
 /// Exports of the Keys screen. They work like `quarterdeck dump`, one at a time.
 struct KeyExport: SessionPart {
     let context: SessionContext
+    let reader: KeyReader
 
     func perform(_ command: TransferCommand) {
         switch command.act {
@@ -15,6 +16,8 @@ struct KeyExport: SessionPart {
             run(command.request) { try await export(keys, at: revision, path) }
         case .saveValue(let key, let revision, let path):
             run(command.request) { try await saveValue(of: key, at: revision, path) }
+        case .saveDiff(let diff, let path):
+            run(command.request) { .succeeded(try await reader.save(diff, to: path)) }
         case .stop:
             commands.cancel(.transfer)
             commands.runNow(command.request) { .succeeded() }

@@ -8,43 +8,49 @@ import QuarterdeckValues
 extension KeyReader {
     /// For each page, the server counts the rest of the range. Reading a million keys in small pages would take minutes.
     private static let comparedKeys: Int64 = 10_000, comparedBytes = 4 << 20
+    /// Rewritten keys with at most so many others between them are read as one range.
+    private static let runGap: Int = 16
 
     /// The keys of one side, with access to the next one.
     private struct Side {
         var pages: SourcePages
         var page: ArraySlice<KeyValue> = []
-        var isAtEnd = false
+
+        init(_ source: any KeySource, _ range: KeyRange, at revision: Revision, keysOnly: Bool) {
+            let query: RangeQuery = RangeQuery(range, revision: revision, keysOnly: keysOnly)
+            pages = SourcePages(source, query, pageSize: keysOnly ? comparedKeys : 32)
+        }
 
         mutating func first() async throws -> KeyValue? {
-            while page.isEmpty, !isAtEnd {
-                guard let next = try await pages.next() else {
-                    isAtEnd = true
-                    break
-                }
+            if page.isEmpty, let next = try await pages.next() {
                 page = next[...]
-                let bytes = next.sizeBytes
-                pages.size = Int64(comparedBytes / max(1, bytes / max(1, next.count))).clamped(to: 10...comparedKeys)
+                pages.size = Int64(comparedBytes / max(1, next.sizeBytes / next.count)).clamped(to: 10...comparedKeys)
             }
             return page.first
         }
 
-        mutating func take() { page.removeFirst() }
+        /// Takes the lowest key of the two sides, from each side that has it.
+        mutating func next(beside other: inout Side) async throws -> (old: KeyValue?, new: KeyValue?)? {
+            let old: KeyValue? = try await first()
+            let new: KeyValue? = try await other.first()
+            guard old != nil || new != nil else { return nil }
+            let order = old.map { old in new.map { compareBytes(old.key, $0.key) } ?? -1 } ?? 1
+            return (order <= 0 ? page.popFirst() : nil, order >= 0 ? other.page.popFirst() : nil)
+        }
     }
 
     func compare(_ id: RequestID, _ prefix: Key, _ from: KeyPoint, _ to: KeyPoint, _ limit: Int, _ filterText: String) async {
         let filter = Filter(filterText, for: .differences)
+        let empty: DifferenceNews = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
         let post: @Sendable (DifferenceNews) -> Void = { [mailbox] news in mailbox.post(.differences(id, news)) }
         let prepare: @Sendable (String) -> Void = { text in post(DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false, preparation: text)) }
         do {
-            if let snapshot = try await places.prepare(from, progress: prepare) {
-                var news = DifferenceNews(found: [], counts: DifferenceCounts(), scanned: 0, isFinished: false)
-                news.snapshot = snapshot
-                post(news)
-            }
+            var opened: DifferenceNews = empty
+            opened.snapshot = try await places.prepare(from, progress: prepare)
+            if opened.snapshot != nil { post(opened) }
             try await within { access in
-                // Revisions of different histories cannot be compared. In that case, compare the values.
-                let isOneHistory = if case (.revision, .revision) = (from, to) { true } else { false }
-                let keysOnly = isOneHistory && !filter.needsValues
+                // In one history, only a key with another revision can have another value.
+                let keysOnly = if case (.revision, .revision) = (from, to) { !filter.needsValues } else { false }
                 let (old, oldRevision) = try await self.places.source(of: from, own: self.source)
                 let (new, newRevision) = try await self.places.source(of: to, own: self.source)
                 // A mistyped name must not look like a directory from which all keys were deleted.
@@ -53,49 +59,52 @@ extension KeyReader {
                 {
                     throw CommandFailure(description: "there is no key below \(Format.text(other))")
                 }
-                var counts = DifferenceCounts()
-                var listed = 0, scanned: Int64 = 0
-                for part in access.parts(from: prefix, to: prefix.prefixEnd) {
-                    func side(_ source: any KeySource, _ revision: Revision) -> Side {
-                        Side(pages: SourcePages(source, RangeQuery(part.range, revision: revision, keysOnly: keysOnly), pageSize: keysOnly ? Self.comparedKeys : 100))
+                var news: DifferenceNews = empty
+                (news.oldRevision, news.newRevision) = (oldRevision, newRevision)
+                var found: [KeyDifference] = []
+                var runs: [KeyBounds] = []
+
+                func report() async throws {
+                    try Task.checkCancellation()
+                    let same: Set<Key> = try await Self.equalKeys(in: runs, old, new, at: news)
+                    news.found = []
+                    for difference in found where !same.contains(difference.key) {
+                        if news.counts.sum < limit { news.found.append(difference) }
+                        news.counts.count(difference.kind)
                     }
-                    var left = side(old, oldRevision), right = side(new, newRevision)
-                    var found: [KeyDifference] = []
-                    while true {
-                        let was = try await left.first(), is_ = try await right.first()
-                        guard was != nil || is_ != nil else { break }
-                        let order = was.map { was in is_.map { compareBytes(was.key, $0.key) } ?? -1 } ?? 1
-                        var difference: KeyDifference?
-                        if order == 0, let was, let is_ {
-                            let isSame = isOneHistory ? was.modRevision == is_.modRevision : was.value == is_.value
-                            if !isSame { difference = KeyDifference(old: Self.summary(was, isOneHistory), new: Self.summary(is_, isOneHistory)) }
-                        } else if order < 0 {
-                            difference = KeyDifference(old: was.map { Self.summary($0, isOneHistory) }, new: nil)
-                        } else {
-                            difference = KeyDifference(old: nil, new: is_.map { Self.summary($0, isOneHistory) })
-                        }
-                        if order <= 0 { left.take() }
-                        if order >= 0 { right.take() }
-                        scanned += 1
-                        if var difference {
-                            counts.count(difference.kind)
-                            if listed < limit {
-                                let (other, present) = (order <= 0 ? was?.value : nil, order >= 0 ? is_?.value : nil)
-                                let passes = filter.passes(FilterRow(difference, isCopy: from.isDirectory, other: other, present: present))
-                                difference.isFilteredOut = !passes
-                                found.append(difference)
-                                listed += 1
+                    (found, runs) = ([], [])
+                    post(news)
+                }
+
+                for part in access.parts(from: prefix, to: prefix.prefixEnd) {
+                    var left: Side = Side(old, part.range, at: news.oldRevision, keysOnly: keysOnly)
+                    var right: Side = Side(new, part.range, at: news.newRevision, keysOnly: keysOnly)
+                    var gap: Int = Self.runGap
+                    _ = try await left.first()
+                    _ = try await right.first()
+                    (news.oldRevision, news.newRevision) = (left.pages.revision, right.pages.revision)
+                    while let (was, now) = try await left.next(beside: &right) {
+                        news.scanned += 1
+                        gap += 1
+                        if keysOnly ? was?.modRevision != now?.modRevision : was?.value != now?.value {
+                            let sides: [KeySummary?] = [was, now].map { side in
+                                side.map { KeySummary($0, valueSize: keysOnly ? nil : $0.value.count) }
+                            }
+                            var difference: KeyDifference = KeyDifference(old: sides[0], new: sides[1])
+                            difference.isFilteredOut = !filter.passes(
+                                FilterRow(difference, isCopy: from.isDirectory, other: was?.value, present: now?.value))
+                            found.append(difference)
+                            if keysOnly, let key = was?.key, now != nil {
+                                let start: [UInt8] = gap > Self.runGap ? key : runs.popLast()?.start ?? key
+                                runs.append(KeyBounds(start: start, end: key + [0]))
+                                gap = 0
                             }
                         }
-                        if scanned % 4_096 == 0 {
-                            try Task.checkCancellation()
-                            post(DifferenceNews(found: found, counts: counts, scanned: scanned, isFinished: false))
-                            found = []
-                        }
+                        if news.scanned % 4_096 == 0 { try await report() }
                     }
-                    post(DifferenceNews(found: found, counts: counts, scanned: scanned, isFinished: false))
                 }
-                post(DifferenceNews(found: [], counts: counts, scanned: scanned, isFinished: true))
+                news.isFinished = true
+                try await report()
             }
         } catch is CancellationError {
             return
@@ -105,7 +114,21 @@ extension KeyReader {
         }
     }
 
-    private static func summary(_ kv: KeyValue, _ isKeyOnly: Bool) -> KeySummary { KeySummary(kv, valueSize: isKeyOnly ? nil : kv.value.count) }
+    /// The keys of these ranges that have the same value on both sides.
+    private static func equalKeys(
+        in ranges: [KeyBounds], _ old: any KeySource, _ new: any KeySource, at news: DifferenceNews
+    ) async throws -> Set<Key> {
+        let parts: [[Key]] = try await ranges.concurrentMap(width: 8) { bounds in
+            var left: Side = Side(old, bounds.range, at: news.oldRevision, keysOnly: false)
+            var right: Side = Side(new, bounds.range, at: news.newRevision, keysOnly: false)
+            var keys: [Key] = []
+            while let (was, now) = try await left.next(beside: &right) {
+                if let was, was.value == now?.value { keys.append(was.path) }
+            }
+            return keys
+        }
+        return Set(parts.joined())
+    }
 
     /// Reports the oldest revision that can be read.
     func survey() async {

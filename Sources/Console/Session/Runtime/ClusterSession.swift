@@ -217,7 +217,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .tryAccess(let key): keys.tryAccess(key)
         case .readOld(let isOn): keys.setReadsOld(isOn)
         case .keys(let command): writer.perform(command)
-        case .transfer(let command): KeyExport(context: context).perform(command)
+        case .transfer(let command): KeyExport(context: context, reader: keys.reader).perform(command)
 
         case .followKeys(let ranges, let revision): watches.follow(ranges, after: revision)
         case .openWatch(let id, let target, let revision): watches.open(id, target, from: revision)

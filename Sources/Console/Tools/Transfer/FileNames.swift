@@ -11,9 +11,9 @@ import QuarterdeckModel
 /// | `%_` | a part without a name: `/a//b`, or the key `/a/` beside `/a/b` |
 /// | `web%` | the value of the key `web` where there is also a folder `web` |
 /// | `long%+` | a folder whose name goes on with the one inside: no name may be longer than 255 bytes |
-enum FileNames {
+package enum FileNames {
     static let empty = "%_"
-    static let besideFolder = "%"
+    package static let besideFolder = "%"
     static let goesOn = "%+"
     /// Says what the tree is. Names of keys cannot be like it.
     static let note = "%dump.json"
@@ -26,7 +26,7 @@ enum FileNames {
 
     /// The names on the way to a key, of which the last is a file's.
     /// - Parameter folds: the file system takes names for the same that differ in letter case or in the form of an accent.
-    static func path(_ key: ArraySlice<UInt8>, folds: Bool) -> [String] {
+    package static func path(_ key: ArraySlice<UInt8>, folds: Bool) -> [String] {
         var names: [String] = []
         for part in key.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false) {
             var name = encoded(part, folds)[...]
