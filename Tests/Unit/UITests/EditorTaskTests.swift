@@ -122,11 +122,11 @@ import Testing
         #expect(Self.replace(with: "X", in: &session) == new)
     }
 
-    @Test func oneKeyClearsADocumentAndUndoBringsItBack() {
+    @Test func aSecondPressClearsADocumentAndUndoBringsItBack() {
         var session = Self.session(Self.items)
         session.press(KeyPress("e"), .control("x"))
-        #expect(session.screen.contains("F8 clears all"))
-        session.press(.function(8))
+        #expect(session.screen.contains("^X again clears all"))
+        session.press(.control("x"))
         #expect(session.model.keys.editor?.text.isEmpty == true)
         session.press(.control("u"))
         #expect(session.model.keys.editor?.isModified == false)

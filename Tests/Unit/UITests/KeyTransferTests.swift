@@ -19,7 +19,7 @@ import Testing
     @Test func selectedDirectoryIsExported() throws {
         var session = Self.session()
         session.press(KeyPress("x"), KeyPress(.enter))
-        #expect(Self.acts(session) == [.export(.folder(Key("/")), at: 0, path: "~/keys.jsonl")])
+        #expect(Self.acts(session) == [.export(.folder(Key("/")), at: 0, path: "keys.jsonl")])
         // The form closes after a second. The same key ends the export, and nothing else begins meanwhile.
         session.wait(1_000)
         session.press(KeyPress("x"))
@@ -44,7 +44,7 @@ import Testing
         session.type("Ia.yaml")
         for code in [KeyPress(.down), KeyPress(.right), KeyPress(.enter)] { session.press(code) }
         let review = try #require(session.model.overlay as? Review, "\(session.screen)")
-        #expect(review.write.intent == .load(path: "~/a.yaml", nested: .keys))
+        #expect(review.write.intent == .load(path: "a.yaml", nested: .keys))
     }
 
     @Test func readOnlyExportsOnly() {

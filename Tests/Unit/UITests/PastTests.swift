@@ -96,7 +96,7 @@ import Testing
         session.type("\(then)")
         session.press(KeyPress(.enter))
         session.wait()
-        #expect(session.screen.contains("Since rev \(Format.count(then))") && session.screen.contains("+1 ~1 −1"))
+        #expect(session.screen.contains(" / since rev \(Format.count(then))") && session.screen.contains("+1 ~1 −1"))
         let state = session.model.keys
         #expect(state.comparison?.counts.sum == 3)
         session.type("jj")
@@ -111,6 +111,38 @@ import Testing
         #expect(session.cluster.entry(Key("/app/b"))?.value == Array("one".utf8) && session.cluster.entry(Key("/app/new")) != nil)
         session.press(KeyPress(.escape))
         #expect(session.model.keys.comparison == nil)
+    }
+
+    @Test(arguments: GoldenTests.sizes) func aComparisonNamesItsScopeAndOffersAllKeys(size: Size) {
+        var (session, _) = Self.open()
+        let then: Revision = session.cluster.revision
+        session.act(.resized(size))
+        session.meanwhile { $0.put("traefik/route", "new") }
+        session.type(":go /app/\n=\(then)\n")
+        session.wait()
+        #expect(session.screen.contains("No key differs from rev \(Format.count(then)) in /app/."), "\(session.screen)")
+        #expect(session.screen.contains("= all keys"))
+        session.meanwhile { $0.put("/app/a", "two") }
+        session.press(.function(5))
+        #expect(session.model.keys.comparison?.tree.rows.map(\.path) == [Key("/app/"), Key("/app/a")])
+        session.type("=")
+        session.wait()
+        #expect(session.screen.contains("2 keys differ") && session.screen.contains("in the whole store"))
+        session.press(.escape)
+        session.type("=\(then)")
+        session.press(KeyPress(.down), KeyPress(.right), KeyPress(.enter))
+        #expect(session.model.keys.comparison?.prefix == Key([]))
+    }
+
+    @Test(arguments: [("", ["b", "gone", "new"]), ("/gone\n", ["gone"]), ("G ", ["new"])])
+    func aDiffHasTheListedOrMarkedKeys(keys: String, names: [String]) throws {
+        var (session, then) = Self.open()
+        session.type("=\(then)\n\(keys)xmy.diff\n")
+        guard case .transfer(let command)? = session.commands.last(where: { if case .transfer = $0 { true } else { false } }),
+            case .saveDiff(let diff, "my.diff") = command.act
+        else { return #expect(Bool(false), "\(session.screen)") }
+        #expect(diff.keys == names.map { Key("/app/" + $0) } && !diff.showsSecrets)
+        #expect(diff.title.hasPrefix(names.count == 1 ? "1 of 3 differences in /" : "3 differences in /"))
     }
 
     @Test func markedKeysComeBackTogether() {

@@ -14,6 +14,7 @@ import Testing
         (false, "abc/k", "def/k", "def/k"), (false, "user:1", "admin:2", "admin:2"), (false, "a:b", ":c", "a:b:c"),
         (true, "~/keys.jsonl", "/tmp/a", "/tmp/a"), (true, "~/", "~/b", "~/b"), (true, "~/", "./b", "./b"),
         (true, "~/k.jsonl", "../b", "../b"), (true, "~/", ".config/b", "~/.config/b"),
+        (true, "a.jsonl", "b.yaml", "b.yaml"),
     ])
     func aWholePathReplacesTheProposal(isFile: Bool, proposal: String, input: String, result: String) {
         var typed = isFile ? FormField.file("", proposal, hint: "") : .key("", Array(proposal.utf8))

@@ -26,23 +26,18 @@ import Testing
 
     // MARK: Files
 
-    @Test(arguments: [("cert.pem", true), ("cert", true), ("a.jsonl", false), ("a.YAML", false), ("dir/", false)])
-    func theNameDecidesWhatOneKeyExports(name: String, isValue: Bool) {
+    @Test(arguments: ["", "cert.pem", "a.jsonl", "a.json", "~/a.YAML", "run.sh"])
+    func oneKeyExportsItsValueUnderAnyName(path: String) {
         var session = Self.session("x")
-        let path = "~/" + name
-        session.type("x" + path)
-        #expect(session.screen.contains(isValue ? "gets only the value, byte" : "gets a dump"), "\(session.screen)")
-        session.type("\n")
-        let expected: TransferCommand.Act =
-            isValue ? .saveValue(Key("/k"), at: 0, path: path) : .export(.keys([Key("/k")]), at: 0, path: path)
-        #expect(Self.lastTransfer(session) == expected)
+        session.type("x\(path)\n")
+        #expect(Self.lastTransfer(session) == .saveValue(Key("/k"), at: 0, path: path.isEmpty ? "k" : path))
     }
 
-    @Test func aValueCanHaveTheNameOfADump() {
+    @Test func aDumpOfOneKeyIsAChoice() {
         var session = Self.session("x")
-        session.type("x~/app.yaml")
+        session.type("xapp.yaml")
         session.press(KeyPress(.down), KeyPress(.right), KeyPress(.enter))
-        #expect(Self.lastTransfer(session) == .saveValue(Key("/k"), at: 0, path: "~/app.yaml"))
+        #expect(Self.lastTransfer(session) == .export(.keys([Key("/k")]), at: 0, path: "app.yaml"))
     }
 
     @Test func aDirectoryWithOneKeyIsADump() {
@@ -73,17 +68,35 @@ import Testing
         #expect(SessionTests.value(session, "/d/cert") == "new")
     }
 
+    // MARK: In place
+
+    @Test func aShortValueIsEditedWhereItIsShown() throws {
+        var session = Self.session("25")
+        let row: Int? = session.grid.lines.firstIndex { $0.contains("│ 25 ") }
+        session.type("e")
+        #expect(["Keys", "Edit /k", "History"].allSatisfy(session.screen.contains), "\(session.screen)")
+        #expect(session.grid.cursor?.row == row)
+        for line in 4..<12 {
+            session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 8, row: line))))
+        }
+        #expect(session.model.keys.selectedKey == Key("/k"))
+        session.type("1\n2\n3\n4\n")
+        #expect(!session.screen.contains("History") && session.screen.contains("1 1"), "\(session.screen)")
+        session.press(.control("s"))
+        #expect(SessionTests.value(session, "/k") == "1\n2\n3\n4\n25")
+    }
+
     // MARK: YAML
 
     @Test func yamlIsCheckedWhileTyping() {
         var session = Self.session(Self.yaml)
         session.type("e")
-        #expect(session.screen.contains("  valid yaml"), "\(session.screen)")
+        #expect(session.screen.contains("┃ valid yaml"), "\(session.screen)")
         session.press(KeyPress(.down), KeyPress(.end))
         session.type("\nhost")
         #expect(session.screen.contains("not valid yaml, line 3"), "\(session.screen)")
         session.type(": a")
-        #expect(session.screen.contains("  valid yaml"), "\(session.screen)")
+        #expect(session.screen.contains("┃ valid yaml"), "\(session.screen)")
     }
 
     @Test(arguments: [
@@ -190,6 +203,33 @@ import Testing
         session.type("/=needle\n")
         session.wait(800)
         #expect(["match 1 of 2, line 120", "a needle"].allSatisfy(session.screen.contains), "\(session.screen)")
+    }
+
+    /// At each place of the scrolled tree, the rows that are indented below the first one are its keys.
+    @Test(arguments: 1...3 as ClosedRange<UInt64>) func aParentRowHasOnlyItsOwnRowsBelowIt(seed: UInt64) {
+        var random: Seeded = Seeded(seed)
+        var session: Session = Session(Size(columns: 120, rows: 24))
+        // Each name repeats the letters of its directories: /Qa/Qab/Qabc.
+        for _ in 0..<60 {
+            let letters: String = String((0..<3).map { _ in "abcd".randomElement(using: &random)! })
+            session.cluster.put((1...3).map { "/Q" + letters.prefix($0) }.joined(), "x")
+        }
+        session.cluster.changes = []
+        session.type("2z")
+        session.wait(800)
+        session.type("G")
+        for _ in 0..<90 {
+            session.press(.up)
+            let rows: [(indent: Int, name: String)] = session.grid.lines.dropFirst(4).compactMap { line in
+                let cells: String = String(line.prefix(50).dropFirst(2))
+                guard let start = cells.firstIndex(where: { !" ▾›".contains($0) }) else { return nil }
+                let name: Substring? = cells[start...].prefix { $0 != " " }.split(separator: "/").last
+                return (cells.distance(from: cells.startIndex, to: start), String(name ?? ""))
+            }
+            guard let top = rows.first, top.name.hasPrefix("Q") else { continue }
+            let below = rows.dropFirst().prefix { $0.indent > top.indent }
+            #expect(below.allSatisfy { $0.name.hasPrefix(top.name) }, "\(session.screen)")
+        }
     }
 
     @Test func aLongDirectoryKeepsItsName() throws {

@@ -25,8 +25,8 @@ extension Integration.SelectedKeysTests {
         switch state {
         case .now, .filtered, .narrowed: Set(Action.allCases).subtracting([.restore])
         case .cut: Set(Action.allCases).subtracting([.restore, .edit])
-        case .past, .filteredPast, .comparison: [.export, .copyNames, .restore]
-        case .replacedFile, .deleted: [.copyNames, .restore]
+        case .past, .filteredPast, .comparison, .replacedFile: [.export, .copyNames, .restore]
+        case .deleted: [.copyNames, .restore]
         case .snapshot: [.copyNames]
         case .empty: []
         }
@@ -110,8 +110,20 @@ extension Integration.SelectedKeysTests {
         let isWritten: Bool
         var expected = before.mapValues(\.value)
         switch action {
-        case .export:
+        case .export where scene.keys.comparison != nil:
+            let listed: [Key] = scene.keys.comparison?.tree.keys.map(\.key) ?? []
             guard try await submit("x", file, in: scene) else { return false }
+            let diff: String = try String(contentsOfFile: file, encoding: .utf8)
+            let saved: [String] = diff.matches(of: /\n# \w+: (.*)/).map { String($0.1) }
+            #expect(saved == (row == nil ? named.sorted() : listed.map { Format.text($0) }), text)
+            return true
+        case .export:
+            try await scene.enter("x")
+            guard let form = (bench.model.overlay as? Form)?.content as? ExportForm else { return false }
+            bench.type(file)
+            // One key needs the choice of a dump.
+            if form.fields.count > 1 { bench.press(KeyPress(.down), KeyPress(.right)) }
+            try await scene.enter("\n")
             #expect(try Self.values(inDump: file) == values, text)
             return true
         case .copyNames:

@@ -5,17 +5,32 @@ import QuarterdeckWidgets
 
 /// Opens and closes a comparison.
 extension KeysScreen {
-    /// Compares with the revision on the screen, or asks for another point.
+    /// Compares with the revision on the screen, or asks for another point. A comparison of one directory widens.
     mutating func askForComparison() {
-        if let past = state.past { return compare(with: .revision(past.revision), past.name) }
         if case .directory(let other, let own)? = state.comparison?.from { return compare(other, with: own) }
-        overlay = Form(ComparisonForm())
+        if let part = state.comparison, part.isPart, part.failure == nil {
+            return compare(Key([]), with: part.from, part.fromText)
+        }
+        let isSelected: Bool = state.selectedRow?.isDirectory == true && state.comparison == nil
+        let directory: Key = state.currentDirectory
+        guard let past = state.past, state.comparison == nil else {
+            return overlay = Form(ComparisonForm(directory: directory, isSelected: isSelected))
+        }
+        compare(isSelected ? directory : Key([]), with: .revision(past.revision), past.name)
     }
 
-    package mutating func compare(with point: KeyPoint, _ text: String) {
-        let directory = state.selectedRow.flatMap { $0.isDirectory && !state.isFlat ? $0.path : nil } ?? state.tree.root
+    /// The keys that a comparison covers: `/app/`, `the whole store`.
+    func scope(of comparison: KeyComparison) -> String {
+        let name: String = Format.fittedTail(Format.text(comparison.prefix), 40)
+        if state.access.keys.covers(.prefix(comparison.prefix)) { return name.isEmpty ? "the whole store" : name }
+        if name.isEmpty, state.access.isUnrestricted, let prefix = state.access.prefix { return Format.text(prefix) }
+        return "the readable part of " + (name.isEmpty ? "the store" : name)
+    }
+
+    mutating func compare(_ directory: Key, with point: KeyPoint, _ text: String) {
         endLists()
-        start(KeyComparison(from: point, fromText: text, prefix: directory, request: newRequest(), tree: DifferenceTree(separator: state.isFlat ? nil : state.separator)))
+        let tree: DifferenceTree = DifferenceTree(separator: state.isFlat ? nil : state.separator, top: directory)
+        start(KeyComparison(from: point, fromText: text, prefix: directory, request: newRequest(), tree: tree))
     }
 
     /// `B` then copies from `other` to `own`.

@@ -14,11 +14,12 @@ struct ComparisonView {
             ? Self.spans(comparison.counts)
             : [Span(comparison.preparation ?? "compared \(Format.count(comparison.scanned))…", .warn)]
         let isMarked = !screen.state.marks.isEmpty
-        var footer = [
+        var footer: [Span] = [
             Span(key: "B", isOff: screen.mode == .readOnly),
-            Span(isMarked ? " restore \(screen.state.marks.count) marked  " : " restore  ", .faint),
-            Span("Esc", .key, .bold), Span(" all keys", .faint),
+            Span(isMarked ? " restore \(screen.state.marks.count)  " : " restore  ", .faint),
+            Span("x", .key, .bold), Span(" save diff", .faint),
         ]
+        if comparison.isPart { footer += [Span("  "), Span("=", .key, .bold), Span(" all keys", .faint)] }
         if !comparison.isFinished {
             footer = [
                 Span("compared \(Format.count(comparison.scanned))…  ", .warn), Span("Esc", .key, .bold),
@@ -29,9 +30,12 @@ struct ComparisonView {
             footer.insert(Span("the first \(Format.count(comparison.tree.listed))  ", .warn), at: 0)
         }
         let isPlace = if case .place = comparison.from { true } else { false }
-        var title = [
-            Span(isPlace ? "Against " : "Since ", .title, .bold),
-            Span(Format.fitted(comparison.fromText, max(8, rect.columns / 2 - 8)), .warn, .bold),
+        let room: Int = max(8, (rect.columns - facts.cellWidth - 18) / 2)
+        let isAll: Bool = !comparison.isPart && screen.state.access.isAll
+        var title: [Span] = [
+            Span(isAll ? "All keys" : Format.fittedTail(screen.scope(of: comparison), room), .title, .bold),
+            Span(isPlace ? " against " : " since ", .dim),
+            Span(Format.fitted(comparison.fromText, isPlace ? room : .max), .warn, .bold),
         ]
         if let own = comparison.tree.flatBelow {
             let names = [comparison.fromText, Format.text(own)].map {
@@ -41,11 +45,11 @@ struct ComparisonView {
             title = [Span(names[1], .title, .bold), Span(" vs ", .dim), Span(names[0], .warn, .bold)]
             let keys = [
                 ("B", isMarked ? "copy \(screen.state.marks.count)" : "copy"), ("a", "all"), ("d", "diff"),
-                ("=", "swap"),
+                ("=", "swap"), ("x", "save"),
             ]
             if comparison.isFinished { footer = keys.flatMap { [Span($0, .key, .bold), Span(" \($1)  ", .faint)] } }
         }
-        let none = comparison.tree.listed > 0 ? "no difference passes the filter" : "all keys are the same"
+        let none = comparison.tree.listed > 0 ? "no difference passes the filter" : "no difference"
         let progress = comparison.isFinished ? none : comparison.preparation ?? "comparing…"
         let empty = comparison.failure.map { Span($0, .bad) } ?? Span(progress, .dim)
         let cursor = comparison.cursor
@@ -113,7 +117,9 @@ struct ComparisonView {
         if let own = comparison.tree.flatBelow {
             return KeyNotation.drawn(path.bytes.dropFirst(own.bytes.count))
         }
-        guard let separator = comparison.tree.separator, !comparison.tree.isFlat else {
+        guard let separator = comparison.tree.separator, !comparison.tree.isFlat,
+            !isDirectory || path != comparison.prefix
+        else {
             return Format.text(path)
         }
         let body = isDirectory ? path.bytes.dropLast() : path.bytes[...]

@@ -40,7 +40,12 @@ package struct DifferenceTree: Hashable, Sendable {
     /// The keys are one list, and their names lack this prefix.
     let flatBelow: Key?
 
-    init(separator: UInt8?, flatBelow: Key? = nil) { (self.separator, self.flatBelow) = (separator, flatBelow) }
+    /// The compared directory is the first row. The directories above it have keys that were not compared.
+    private let top: Key
+
+    init(separator: UInt8?, top: Key = Key([]), flatBelow: Key? = nil) {
+        (self.separator, self.top, self.flatBelow) = (separator, top, flatBelow)
+    }
 
     package var listed: Int { keys.count }
 
@@ -49,7 +54,7 @@ package struct DifferenceTree: Hashable, Sendable {
 
     /// The same tree without its keys, for another comparison.
     var emptied: DifferenceTree {
-        var tree = DifferenceTree(separator: separator, flatBelow: flatBelow)
+        var tree = DifferenceTree(separator: separator, top: top, flatBelow: flatBelow)
         (tree.filter, tree.isReversed) = (filter, isReversed)
         return tree
     }
@@ -102,7 +107,7 @@ package struct DifferenceTree: Hashable, Sendable {
 
     private mutating func layOut() {
         rows = []
-        guard isFlat else { return lay(0..<keys.count, prefix: 0, depth: 0) }
+        guard isFlat else { return lay(0..<keys.count, prefix: max(0, top.bytes.count - 1), depth: 0) }
         rows = shown.map { Row(path: $0.key, depth: 0, kind: .key($0)) }
         if isReversed { rows.reverse() }
     }

@@ -30,13 +30,14 @@ extension EditorState {
         return format != .hex && hasLines ? cursorLine.settingValue : nil
     }
 
-    /// Clears the field at the cursor, or a text that has no field there.
+    /// Clears the field at the cursor. A second call, or one in a text that has no field there, clears all.
     /// - Returns: false for a line of JSON that has only brackets.
     mutating func clearValue() -> Bool {
-        if let columns = fieldValue {
-            text.clear(columns: columns)
-        } else if !isJSON {
+        defer { cleared = [text.state, text.cursor.line] }
+        if cleared == [text.state, text.cursor.line] || fieldValue == nil && !isJSON {
             text.replaceAll("")
+        } else if let columns = fieldValue {
+            text.clear(columns: columns)
         } else {
             return false
         }

@@ -51,6 +51,8 @@ package struct EditorState: Hashable, Sendable {
     var search: EditorSearch?
     /// The text of the last search.
     var searched = ""
+    /// The state of the text and the line of the cursor after the last `clearValue`.
+    var cleared: [Int] = []
     var savingRequest: RequestID?
     /// The text was sent, and it is not known whether it was written.
     var mayBeWritten = false
@@ -102,6 +104,9 @@ package struct EditorState: Hashable, Sendable {
         if let spacing = JSONSpacing(ofOneLine: value), spacing.laidOut.contains("\n") { return (spacing.laidOut, spacing, .text) }
         return (text, nil, .text)
     }
+
+    /// It fits in the panel of the value.
+    var isShort: Bool { format == .text && text.lines.count <= 4 && text.byteCount <= 120 }
 
     /// The value is shown with other blanks than it has.
     var spacing: JSONSpacing? { spacings[text.form] }

@@ -6,6 +6,8 @@ struct EditorView {
     let editor: EditorState
     /// False under an overlay.
     var showsCursor = true
+    /// In the narrow panel of the value, the facts have the first row, and the cursor's position is left out.
+    var isInPlace: Bool = false
 
     /// The number of rows of text in sight.
     static func rows(in body: Rect) -> Int { max(1, body.rows - 3) }
@@ -14,8 +16,10 @@ struct EditorView {
     static func columns(in body: Rect, lineCount: Int) -> Int { body.content.columns - gutter(lineCount) - 1 }
 
     func draw(_ canvas: inout Canvas, _ rect: Rect) {
-        let key = Format.fittedTail(Format.text(editor.key), max(10, rect.columns - 50))
-        let inside = canvas.panel(rect, isFocused: true, title: [Span("Edit ", .title, .bold), Span(key, .text, .bold)], right: facts)
+        let key = Format.fittedTail(Format.text(editor.key), max(10, rect.columns - (isInPlace ? 14 : 50)))
+        let title: [Span] = [Span("Edit ", .title, .bold), Span(key, .text, .bold)]
+        var inside: Rect = canvas.panel(rect, isFocused: true, title: title, right: isInPlace ? [] : facts)
+        if isInPlace { Self.draw(facts, &canvas, inside.takeTop(1)) }
         guard inside.rows > 1 else { return }
         drawText(&canvas, inside, columns: Self.columns(in: rect, lineCount: editor.text.lines.count))
     }
@@ -43,8 +47,16 @@ struct EditorView {
             canvas.text("~", start - 2, y, .ink(.faint))
         }
         if let search = editor.search { return drawSearch(&canvas, search, inside) }
+        if isInPlace { return Self.draw(status, &canvas, Self.cells(inside.column, inside.endRow - 1, in: inside)) }
         canvas.spans(status, inside.column, inside.endRow - 1, width: inside.columns - 18)
         canvas.textRight("line \(cursor.line + 1), column \(cursor.column + 1)", endingAt: inside.endColumn, inside.endRow - 1, .ink(.faint))
+    }
+
+    /// Leaves out the last facts if they do not fit.
+    private static func draw(_ facts: [Span], _ canvas: inout Canvas, _ row: Rect) {
+        var facts: [Span] = facts
+        while facts.count > 1, facts.cellWidth > row.columns { facts.removeLast() }
+        canvas.spans(facts, row.column, row.row, width: row.columns)
     }
 
     private func drawRow(_ canvas: inout Canvas, _ row: LineWrap.Row, _ area: Rect) {
@@ -105,8 +117,10 @@ struct EditorView {
         } else {
             facts.append(Span(base.map { "based on " + $0 } ?? "new key", .dim))
         }
-        if editor.lease != 0 { facts.append(Span(" · lease \(Format.hex(editor.lease)) stays", .learner)) }
+        let lease: String = isInPlace ? "" : Format.hex(editor.lease) + " "
+        if editor.lease != 0 { facts.append(Span(" · lease \(lease)stays", .learner)) }
         if editor.savingRequest != nil { facts.append(Span(editor.mayBeWritten ? " · no answer: may be written" : " · writing…", .warn)) }
+        if isInPlace, editor.mayBeWritten { return [Span("no answer: may be written", .warn)] }
         if editor.savingRequest == nil, editor.isModified { facts.append(Span(" · modified", .change)) }
         return facts
     }

@@ -1,9 +1,8 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckScreenKit
-import QuarterdeckWidgets
 
-/// Asks for the new file of an export. One key can also be saved as its bare value.
+/// Asks for the new file of an export. One key is saved as its bare value, unless the user chooses a dump.
 struct ExportForm: FormContent {
     let title: String
     let action: String = "writes it"
@@ -13,37 +12,30 @@ struct ExportForm: FormContent {
     var content: FormField = .choice(
         "content",
         [
-            .init("by name", "A dump for .jsonl, .json, .yaml, .sh and NAME/. The value for other names."),
-            .init("value", "Only the value, also for a name such as config.yaml."),
+            .init("value", "Only the value, byte for byte."),
+            .init("dump", "The key's name and its value. " + Self.formats),
         ])
+    private static let formats: String =
+        ".jsonl has everything, .yaml is for reading, .sh has etcdctl lines; NAME/ has a file for each value."
     private let keys: KeyChoice
     private let revision: Revision
     /// nil: a directory or several keys are selected.
     private let onlyKey: Key?
 
-    init(_ selected: SelectedKeys, at revision: Revision, title: String, path: String) {
+    init(_ selected: SelectedKeys, at revision: Revision, title: String, name: String) {
         self.title = title
         self.revision = revision
         keys = selected.keys
         let names = selected.row?.isDirectory == true ? [] : selected.names ?? []
         onlyKey = names.count == 1 ? names[0] : nil
-        let formats = "A new file: .jsonl has everything, .yaml is for reading, .sh has etcdctl lines; "
-        let more =
-            names.count == 1
-            ? "a name such as cert.pem gets only the value." : "NAME/ is a directory with a file for each value."
-        file = .file("file", path, hint: formats + more)
+        let hint: String = onlyKey == nil ? "A new file: " + Self.formats : "A new file, with any name."
+        file = .file("file", onlyKey == nil ? name + ".jsonl" : name, hint: hint)
     }
 
     var fields: [FieldPath] { onlyKey == nil ? [\.file] : [\.file, \.content] }
 
     /// The key whose bare value the file gets. nil: the file gets a dump.
-    private var valueKey: Key? { content.choice == 1 || TransferFormat.named(file.text) == nil ? onlyKey : nil }
-
-    func notes(_ model: Model) -> [[Span]] {
-        guard onlyKey != nil else { return [] }
-        let text = valueKey == nil ? "a dump, with the key's name and its value" : "only the value, byte for byte"
-        return [[Span("The file gets \(text).", .text)]]
-    }
+    private var valueKey: Key? { content.choice == 0 ? onlyKey : nil }
 
     func submit(in model: inout Model) throws(Refusal) {
         let path = file.text

@@ -7,7 +7,7 @@ struct ImportForm: FormContent {
     let title: String = "Import keys from a file"
     let action: String = "reads it"
     var file: FormField = .file(
-        "file", "~/",
+        "file", "",
         hint: "A dump, a YAML or JSON map, or etcdctl get -w json. For any other file, set content to one value. "
             + "You see the changes first.")
     var nested: FormField = .choice(

@@ -18,6 +18,9 @@ package struct KeyComparison: Hashable, Sendable {
 
     package subscript<Value>(dynamicMember member: KeyPath<DifferenceNews, Value>) -> Value { news[keyPath: member] }
 
+    /// It compares one directory with its own past or copy, and could compare all keys.
+    var isPart: Bool { !prefix.bytes.isEmpty && !from.isDirectory }
+
     var selectedRow: DifferenceTree.Row? {
         tree.rows.indices.contains(cursor.selection) ? tree.rows[cursor.selection] : nil
     }

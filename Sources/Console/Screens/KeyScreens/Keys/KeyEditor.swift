@@ -7,6 +7,8 @@ import QuarterdeckWidgets
 struct KeyEditor: ConsoleUser {
     var editor: EditorState?
     var external: ExternalEdit?
+    /// The panel of the editor.
+    let place: Rect
     let world: World
     var console: Console
 
@@ -14,7 +16,7 @@ struct KeyEditor: ConsoleUser {
         let now = now
         editor?.judge(at: now)
         guard let editor else { return }
-        let rows = EditorView.rows(in: bodyRect)
+        let rows = EditorView.rows(in: place)
         let wrap = LineWrap(editor.text.lines, columns: columns)
         let visible = wrap.rows(from: editor.scroll, count: rows)
         let cursor = editor.text.cursor
@@ -28,7 +30,7 @@ struct KeyEditor: ConsoleUser {
     }
 
     /// The width at which lines wrap.
-    private var columns: Int { EditorView.columns(in: bodyRect, lineCount: editor?.text.lines.count ?? 1) }
+    private var columns: Int { EditorView.columns(in: place, lineCount: editor?.text.lines.count ?? 1) }
 
     mutating func handle(_ key: KeyPress) {
         if editor?.search != nil, handleSearch(key) { return }
@@ -45,7 +47,7 @@ struct KeyEditor: ConsoleUser {
         default: break
         }
         guard editor?.savingRequest == nil else { return }
-        let rows = EditorView.rows(in: bodyRect)
+        let rows = EditorView.rows(in: place)
         let columns = columns
         _ = editor?.handle(key, pageRows: rows, columns: columns)
     }
@@ -97,8 +99,7 @@ struct KeyEditor: ConsoleUser {
         case .find: editor?.beginSearch()
         case .clearValue:
             let start = editor?.clearValue() == true ? "^U restores the value ·" : "this line has no value:"
-            say(start + (editor?.text.isEmpty == true ? " type the new one" : " F8 clears all"), .dim)
-        case .clearAll: editor?.text.replaceAll("")
+            say(start + (editor?.text.isEmpty == true ? " type the new one" : " ^X again clears all"), .dim)
         case .keepMine, .keepTheirs:
             guard editor?.conflicts.isEmpty == false else { return say("this text has no conflict", .dim) }
             editor?.decide(for: verb == .keepMine ? .mine : .theirs)
@@ -133,7 +134,7 @@ struct KeyEditor: ConsoleUser {
             send(.copy(path))
         case .cancel:
             if editor.hasEdit { overlay = Confirmation(DiscardEdit()) } else { self.editor = nil }
-        case .undo, .redo, .find, .clearValue, .clearAll, .keepMine, .keepTheirs: break
+        case .undo, .redo, .find, .clearValue, .keepMine, .keepTheirs: break
         }
     }
 

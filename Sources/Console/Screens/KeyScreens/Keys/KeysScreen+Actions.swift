@@ -83,7 +83,7 @@ extension KeysScreen {
             obstacle: { $0.rowObstacle != nil ? "select a key" : nil }),
         action(
             KeysVerb.export, "export-keys", "Export keys",
-            "Save the selected or marked keys, or one value, to a file.", keys: ["x"], in: .keys, hint: "export",
+            "Save keys, one value, or a comparison's diff to a file.", keys: ["x"], in: .keys, hint: "export",
             menu: 10, group: .save,
             obstacle: { $0.lossObstacle(to: .export) ?? $0.deletedKeysObstacle ?? $0.exportObstacle },
             states: .toggle(
@@ -91,7 +91,7 @@ extension KeysScreen {
                 on: (
                     "running",
                     "export, dump, dump keys, save keys to file, export json, export yaml, download keys, "
-                        + "save value to file"
+                        + "save value to file, save diff"
                 ),
                 off: ("not running", "stop export, cancel export"))),
         action(
@@ -223,11 +223,8 @@ extension KeysScreen {
             EditorVerb.external, alias: "editor-external", key: .control("o"), in: .editor, rank: 6, menu: 20),
         action(
             EditorVerb.clearValue, "editor-clear", "Clear value",
-            "Clear the value in this line, or the whole of a plain text.", keys: [.control("x")], in: .editor,
+            "Clear the value in this line. A second press clears all text.", keys: [.control("x")], in: .editor,
             hint: "clear", rank: 3, menu: 52),
-        action(
-            EditorVerb.clearAll, "editor-clear-all", "Clear all text", "Empty the editor.",
-            keys: [KeyPress(.function(8))], in: .editor, hint: "empty", rank: 7, menu: 53),
         // Most terminals send ^/ as ^_.
         action(
             EditorVerb.find, "editor-find", "Find in text", "Search the text in the editor.",
@@ -244,15 +241,15 @@ extension KeysScreen {
             obstacle: { $0.state.editor?.jsonObstacle }),
         action(
             EditorVerb.copyPath, "editor-path", "Copy JSON path", "Copy the JSON path at the cursor to the clipboard.",
-            keys: [KeyPress(.function(3))], in: .editor, hint: "path", rank: 10, menu: 54,
+            keys: [KeyPress(.function(3))], in: .editor, hint: "path", rank: 10, menu: 53,
             obstacle: { $0.state.editor?.jsonObstacle }),
         action(
             EditorVerb.keepMine, "editor-keep-mine", "Keep my lines", "Resolve this conflict with your lines.",
-            keys: [.control("y")], in: .editor, menu: 55),
+            keys: [.control("y")], in: .editor, menu: 54),
         action(
             EditorVerb.keepTheirs, "editor-keep-theirs", "Keep their lines",
             "Resolve this conflict with the lines that another client wrote.", keys: [.control("t")], in: .editor,
-            menu: 56),
+            menu: 55),
         action(
             EditorVerb.cancel, "editor-cancel", "Cancel edit", "Leave the editor without writing.",
             phrases: "discard, quit, q", keys: [KeyPress(.escape)], in: .editor, hint: "cancel", rank: 2, menu: 47),

@@ -161,7 +161,7 @@ enum KeysVerb: ScreenVerb {
 
 enum EditorVerb: ScreenVerb {
     case save, external, undo, redo, format, copyPath, cancel
-    case find, clearValue, clearAll, keepMine, keepTheirs
+    case find, clearValue, keepMine, keepTheirs
 }
 
 extension Panel {

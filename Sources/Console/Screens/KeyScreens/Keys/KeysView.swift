@@ -9,8 +9,12 @@ extension KeysScreen {
         let hasFormer = state.value.formerDocument != nil && state.directory == nil
         return KeysLayout(
             body: body, hasHistory: hasHistory, hasFormer: hasFormer && state.comparison == nil,
-            isComparing: state.comparison != nil, valueLines: state.value.shownLineCount, enlarged: enlargedPanel)
+            isComparing: state.comparison != nil, valueLines: editsInPlace ? 4 : state.value.shownLineCount,
+            enlarged: enlargedPanel)
     }
+
+    /// The editor has only the panel of the value. A longer text gets the whole body.
+    var editsInPlace: Bool { state.editor.map { $0.isShort && $0.key == state.value.key } == true && enlargedPanel == nil }
 
     /// The panel of the value names the selected key, and the history does not.
     package func selectionPanel(of verb: Verb) -> Panel? {
@@ -24,7 +28,23 @@ extension KeysScreen {
     }
 
     package func draw(_ canvas: inout Canvas, _ body: Rect) {
-        if let editor = state.editor { return EditorView(editor: editor, showsCursor: overlay == nil).draw(&canvas, body) }
+        guard let editor = state.editor else { return drawPanels(&canvas, body) }
+        if editsInPlace {
+            // The other panels have neither the focus nor buttons.
+            var behind: KeysScreen = self
+            behind.panel = .value
+            let buttons: ButtonMap? = canvas.buttons
+            canvas.within(body) { canvas in
+                behind.drawPanels(&canvas, body)
+                canvas.disableButtons()
+            }
+            canvas.buttons = buttons
+        }
+        EditorView(editor: editor, showsCursor: overlay == nil, isInPlace: editsInPlace)
+            .draw(&canvas, editsInPlace ? panels(in: body).value : body)
+    }
+
+    private func drawPanels(_ canvas: inout Canvas, _ body: Rect) {
         let layout = panels(in: body)
         let cells = KeyCells(self)
         switch state.listing {
@@ -37,9 +57,9 @@ extension KeysScreen {
                 .draw(&canvas, layout.tree)
         }
         let value = ValueView(screen: self, cells: cells)
-        if let directory = state.directory, !layout.value.isEmpty {
+        if let directory = state.directory, !layout.value.isEmpty, state.editor == nil {
             DirectoryView(screen: self, cells: cells).draw(&canvas, layout.value, directory)
-        } else {
+        } else if state.editor == nil {
             value.drawValue(&canvas, layout.value)
         }
         value.drawFormer(&canvas, layout.former)
@@ -64,25 +84,28 @@ extension KeysScreen {
             (Sentence.Line(tone: tone, texts: texts), key.map { [[Span($0, .key, .bold), Span(" " + text, .dim)]] } ?? [])
         }
         if let comparison = state.comparison {
-            let other = comparison.fullName(at: now), counts = comparison.counts
-            if let failure = comparison.failure { return line(.warning, "Not compared with \(other): \(failure)", "Not compared: \(failure)", key: "Esc", does: "all keys") }
-            guard comparison.isFinished else { return line(.neutral, "Comparing with \(other): \(Format.count(comparison.scanned)) keys so far.", "Comparing…", key: "Esc", does: "stops") }
-            if counts.sum == 0 { return line(.good, "No key differs from \(other).", "No difference.", key: "Esc", does: "all keys") }
+            let other = comparison.fullName(at: now), counts = comparison.counts, scope = scope(of: comparison)
+            if let failure = comparison.failure { return line(.warning, "Not compared with \(other): \(failure)", "Not compared: \(failure)", key: "Esc", does: "back") }
+            guard comparison.isFinished else { return line(.neutral, "Comparing \(scope) with \(other): \(Format.count(comparison.scanned)) keys so far.", "Comparing…", key: "Esc", does: "stops") }
+            let (key, does): (String, String) = comparison.isPart ? ("=", "all keys") : ("Esc", "back")
+            if counts.sum == 0 {
+                let texts: [String] = ["No key differs from \(other) in \(scope).", "No difference in \(scope)."]
+                return line(comparison.isPart ? .neutral : .good, texts[0], texts[1], key: key, does: does)
+            }
             let words = comparison.tree.flatBelow == nil ? ["new", "changed", "gone"] : ["extra", "unequal", "missing"]
             let parts = zip([counts.added, counts.changed, counts.removed], words).filter { $0.0 > 0 }.map {
                 "\(Format.count($0.0)) \($0.1)"
             }.joined(separator: ", ")
             if !comparison.tree.filter.terms.isEmpty {
                 let part = "\(Format.count(comparison.tree.shown.count)) of \(Format.plural(counts.sum, "difference"))"
-                return line(.neutral, "The filter shows \(part) from \(other).", "\(part).", key: "Esc", does: "all of them")
+                return line(
+                    .neutral, "The filter shows \(part) from \(other) in \(scope).", "\(part) in \(scope).",
+                    key: "Esc", does: "all of them")
             }
             let head = counts.sum == 1 ? "1 key differs" : "\(Format.count(counts.sum)) keys differ"
-            let isPart = comparison.prefix.bytes.count > 1 && comparison.tree.flatBelow == nil
-            let scope = isPart ? " in \(Format.text(comparison.prefix))" : ""
             return line(
-                .neutral, "\(head) from \(other)\(scope): \(parts).",
-                comparison.snapshot == nil ? "\(head)\(scope): \(parts)." : "\(head) from \(other)\(scope).",
-                "\(head): \(parts).", "\(head).", key: "Esc", does: "all keys")
+                .neutral, "\(head) from \(other) in \(scope): \(parts).", "\(head) from \(other) in \(scope).",
+                "\(head) in \(scope).", key: key, does: does)
         }
         if let past = compactedPast, let kept = state.keptFrom {
             let head = "Revision \(Format.count(past.revision)) was compacted."

@@ -446,7 +446,13 @@ extension KeysScreen {
 
     /// The editor's state is taken out meanwhile, so that its text is changed in place.
     mutating func edit(_ act: (inout KeyEditor) -> Void) {
-        var part = KeyEditor(editor: state.editor, external: state.editing.external, world: world, console: console)
+        var place: Rect = bodyRect
+        if editsInPlace {
+            place = panels(in: bodyRect).value
+            _ = place.takeTop(1)
+        }
+        var part: KeyEditor = KeyEditor(
+            editor: state.editor, external: state.editing.external, place: place, world: world, console: console)
         state.editing = .closed
         act(&part)
         state.editing = KeyEditing(editor: part.editor, external: part.external)

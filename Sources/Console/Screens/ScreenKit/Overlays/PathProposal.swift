@@ -11,7 +11,7 @@ struct PathProposal: Sendable {
         if starts.contains(where: body.hasPrefix) || isPasted && text.count > 1 && body.hasPrefix(text) { return true }
         guard let last = text.last, !"/:.".contains(last) else { return false }
         // Keys and files need not begin with a slash.
-        if isFile { return isPasted }
+        if isFile { return true }
         let separator: Character = text.contains(":") && !text.contains("/") ? ":" : "/"
         return (isPasted || text.first != "/") && body.first != separator && body.contains(separator)
     }
