@@ -28,13 +28,16 @@ import Testing
         #expect(rest.replacing(#/\? \d+ more views?/#, with: "").allSatisfy { " []".contains($0) }, "\(row)")
     }
 
-    @Test func aViewWithNothingForTheClusterGetsItsTabLast() {
-        let wide = Session(Size(columns: 200, rows: 60))
-        for view in ViewID.allCases { #expect(wide.grid.lines[1].contains(view.title)) }
+    @Test func aViewWithNothingForTheClusterHasNoTab() {
+        for kind in [ClusterState.Kind.playground, .attached] {
+            let row = Session(Size(columns: 200, rows: 60), kind: kind).grid.lines[1]
+            let empty: [ViewID] = [.registry, .clusters, .incidents] + (kind == .attached ? [.chaos] : [])
+            #expect(ViewID.allCases.allSatisfy { row.contains($0.title) != empty.contains($0) }, "\(row)")
+            #expect(!row.contains("more view"))
+        }
         var session = Session(Size(columns: 120, rows: 36))
-        for name in ["Kubernetes", "Clusters", "Access"] { #expect(!session.grid.lines[1].contains(name)) }
-        session.type("8")
-        #expect(session.model.screen == .access)
+        session.type("@")
+        #expect(session.model.screen == .clusters)
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 115, row: 1))))
         #expect(session.model.console.overlay is Menu)
     }

@@ -26,15 +26,12 @@ struct TabBar {
     /// The end of the row. It names the open view if that has no tab, and opens the menu with all views.
     let lastPlace: Rect
 
-    /// - Parameter isUseful: false for a view that has nothing for this cluster. It gets a tab after the others.
-    init(_ rect: Rect, views: [ViewID], isUseful: (ViewID) -> Bool) {
+    /// - Parameter views: those that have something to show for this cluster.
+    init(_ rect: Rect, views: [ViewID]) {
         var rest = rect
-        let hasRoom = views.reduce(0) { $0 + $1.title.count + 4 } <= rect.columns
-        lastPlace = rest.takeRight(hasRoom ? 0 : Self.lastPlaceColumns)
+        lastPlace = rest.takeRight(Self.lastPlaceColumns)
         var room = rest.columns
-        let ranked = Self.priority.filter(views.contains)
-        let useful = ranked.filter(isUseful)
-        let shown = (useful + ranked.filter { !useful.contains($0) }).filter { view in
+        let shown = Self.priority.filter(views.contains).filter { view in
             guard view.title.count + 4 <= room else { return false }
             room -= view.title.count + 4
             return true
@@ -51,18 +48,16 @@ extension Model {
         var rect = ScreenLayout(size).tabs
         guard !rect.isEmpty else { return nil }
         rect.columns += world.lessonColumns
-        return TabBar(rect, views: possibleViews, isUseful: hasContent)
+        return TabBar(rect, views: tabbedViews)
     }
 
-    private var possibleViews: [ViewID] { ViewID.allCases.filter { obstacle(toSeeing: $0) == nil } }
+    private var tabbedViews: [ViewID] { ViewID.allCases.filter { obstacle(toSeeing: $0) == nil && hasContent($0) } }
 
     private func hasContent(_ view: ViewID) -> Bool {
         switch view {
-        case .overview, .elections, .latency, .members, .log: true
-        case .keys, .watch, .leases: replay == nil
+        case .overview, .elections, .latency, .members, .log, .clients: true
+        case .keys, .watch, .leases, .access: replay == nil
         case .chaos: cluster.kind == .playground
-        case .clients: cluster.kind == .playground || !clients.programs.isEmpty
-        case .access: cluster.user != nil || cluster.tls?.certificate != nil
         case .registry: screens[KeysScreen.self].hasKubernetesKeys
         case .incidents: replay != nil || recorded != nil
         case .clusters: screens[ClustersScreen.self].clusters?.isEmpty == false
@@ -92,7 +87,7 @@ extension Model {
             [Span("[", .accent), Span(tab.text, .title, .bold), Span("]", .accent)], tab.rect.column, tab.rect.row)
         canvas.background(Rect(column: tab.rect.column, row: tab.rect.row, columns: width, rows: 1), .select)
         guard open != nil else { return canvas.button(tab.rect, .menu) }
-        let omitted = possibleViews.filter { view in !bar.tabs.contains { $0.view == view } }
+        let omitted = tabbedViews.filter { view in !bar.tabs.contains { $0.view == view } }
         let count = omitted.count
         // In a lesson, ? opens the glossary.
         let key = Span(world.lesson?.isLesson == true ? "F1" : "?", isEditing ? .faint : .key)
