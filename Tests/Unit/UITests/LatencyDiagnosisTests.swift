@@ -95,11 +95,42 @@ import Testing
             let isSlower = run.means.contains { $1 > 3 * usual[$0]! }
             let name: Comment = "\(trouble), seed \(seed)"
             #expect(diagnosis.isSlower == isSlower, name)
-            #expect(diagnosis.causes.map(\.kind) == (isSlower ? Self.parts[trouble].map { [$0] } ?? [] : []), name)
+            let part = trouble == .process && engine == .ours ? .core : Self.parts[trouble]
+            #expect(diagnosis.causes.map(\.kind) == (isSlower ? part.map { [$0] } ?? [] : []), name)
             guard isSlower else { continue }
             #expect(diagnosis.slowdown?.seconds.lowerBound == since, name)
-            #expect(trouble == .hidden ? diagnosis.unexplainedPercent == 100 : diagnosis.unexplainedPercent < 30, name)
+            #expect(trouble == .hidden ? diagnosis.unmeasuredPercent >= 90 : diagnosis.unmeasuredPercent < 30, name)
         }
+    }
+
+    /// Also where the cluster was slow from the start, so that there is nothing to compare with.
+    @Test(arguments: 0..<60 as Range<UInt64>)
+    func onOurNodesThePartsAddUpToTheWhole(seed: UInt64) throws {
+        var random = Seeded(seed)
+        var run = Run(.ours, members: seed % 2 == 0 ? 3 : 5, seed: seed)
+        if Bool.random(using: &random) { run.play(seconds: 8) }
+        let cause = [LatencySuspect.Kind.disk, .network, .core][Int(seed % 3)]
+        let delay = Int.random(in: 15_000...90_000, using: &random)
+        if cause == .core {
+            run.cluster.coreWait = delay / 8
+        } else {
+            run.begin(cause == .disk ? .allDisks : .allLinks, delay)
+        }
+        if Bool.random(using: &random) { run.begin(.oneFollowerDisk, 300_000) }
+        run.play(seconds: 12)
+        let diagnosis = LatencyDiagnosis(run.history, LatencyScope(.calls(.put)), cluster: run.state, at: run.now)
+        let (whole, rest) = (try #require(diagnosis.whole), try #require(diagnosis.unmeasured))
+        let largest = try #require(diagnosis.suspects.max { $0.time ?? .zero < $1.time ?? .zero })
+        #expect(rest >= .zero && rest * 10 <= whole)
+        #expect(largest.kind == cause && (largest.time ?? .zero) * 3 >= whole * 2, "\(diagnosis.suspects)")
+    }
+
+    @Test(arguments: [TimedCluster.Engine.ours, .etcdExtensive])
+    func aDelayOutsideOfAllPartsIsNotMeasured(engine: TimedCluster.Engine) throws {
+        var run = Run(engine)
+        run.begin(.hidden, 50_000)
+        run.play(seconds: 12)
+        #expect(try #require(run.diagnosis.unmeasured) >= .milliseconds(48))
     }
 
     @Test func theConsolesRoundTripIsNotChargedToAMember() {
@@ -117,7 +148,7 @@ import Testing
         #expect(time(.process)?.milliseconds == 0)
     }
 
-    @Test func twoCausesShareTheAddedTimeWithTheUnexplainedRest() {
+    @Test func twoCausesShareTheAddedTimeWithTheRestThatIsNotMeasured() {
         var run = Run(.ours)
         run.play(seconds: 8)
         run.begin(.allLinks, 50_000)
@@ -126,11 +157,11 @@ import Testing
         run.play(seconds: 10)
         let diagnosis = run.diagnosis
         #expect(diagnosis.causes.map(\.kind) == [.network, .disk])
-        let shares = diagnosis.causes.map(\.percent) + [diagnosis.unexplainedPercent]
+        let shares = diagnosis.causes.map(\.percent) + [diagnosis.unmeasuredPercent]
         #expect(zip(shares, [50, 25, 25]).allSatisfy { abs($0 - $1) <= 8 }, "\(shares)")
         let text = LatencyText(diagnosis, run.history, zone: 0)
         #expect(text.measurement(isPast: false)[0].hasSuffix("added time is the network from n3 to n1 and n2."))
-        #expect(text.explanation(namesFirstCause: true)[0].contains("% is unexplained"))
+        #expect(text.explanation(namesFirstCause: true)[0].contains("% is not measured"))
     }
 
     @Test func aSlowdownEndsAndTheCursorStillFindsIt() throws {
@@ -175,7 +206,7 @@ import Testing
         run.play(seconds: 6)
         #expect(run.diagnosis.scope.subject != .ownReads && run.diagnosis.causes.isEmpty)
         let text = run.text.explanation(namesFirstCause: true)[0]
-        #expect(text.hasPrefix("The added time is unexplained. The slow calls go to n3."))
+        #expect(text.hasPrefix("No measured part has grown. The slow calls go to n3."))
     }
 
     /// - Parameter means: the milliseconds of each second. 0: no call has ended.

@@ -27,6 +27,8 @@ struct TimedCluster {
     var delays: [MemberID: Delays]
     /// Added to each call of the program, and to no part.
     var hidden = 0
+    /// The mean wait for a core at each change of threads. Half of the changes do not wait.
+    var coreWait = 0
     /// Each call of the last second: its kind and its microseconds.
     private(set) var stopwatch: [(kind: QuarterdeckModel.CallKind, microseconds: Int)] = []
     private var random: Seeded
@@ -45,9 +47,17 @@ struct TimedCluster {
     var followers: [MemberID] { members.filter { $0 != leader } }
 
     private mutating func draw(_ part: KeyPath<Delays, Int>, _ member: MemberID, as what: LatencyKey.What) -> Int {
-        let value = delays[member]![keyPath: part] * Int.random(in: 80...120, using: &random) / 100
+        var value = delays[member]![keyPath: part] * Int.random(in: 80...120, using: &random) / 100
+        value += waits(what == .stage(.queue) ? 1 : what == .trip ? 2 : 0)
         samples[member, default: [:]][what, default: []].append(value)
         return value
+    }
+
+    private mutating func waits(_ count: Int) -> Int {
+        guard coreWait > 0 else { return 0 }
+        return (0..<count).reduce(0) { sum, _ in
+            sum + max(0, Int.random(in: -4 * coreWait...4 * coreWait, using: &random))
+        }
     }
 
     /// One call through the leader. The consensus is complete with the answer that makes a majority.
@@ -58,13 +68,15 @@ struct TimedCluster {
         var answers = [(member: leader, after: own)]
         for member in followers {
             let disk = isRead ? 0 : draw(\.disk, member, as: .stage(.logWrite))
-            answers.append((member, draw(\.link, member, as: .trip) + disk))
+            answers.append((member, draw(\.link, member, as: .trip) + disk + waits(2)))
         }
         let agreed = answers.map(\.after).filter { time in answers.count { $0.after <= time } * 2 > members.count }
             .min()!
         way.consensus = Int64(engine == .ours ? agreed : max(agreed, own))
         way.work = Int64(isRead ? draw(\.read, leader, as: .reading) : draw(\.apply, leader, as: .stage(.apply)))
         guard !isRead else { return way }
+        samples[leader]?[.stage(.quorumWait), default: []].append(Int(way.consensus))
+        if engine == .ours { for member in followers { samples[member]?[.stage(.apply), default: []].append(100) } }
         // Our apply stage includes the wait for the member's own log.
         let wait = max(0, own - Int(way.consensus))
         way.work += Int64(wait)
@@ -82,7 +94,7 @@ struct TimedCluster {
         var ways: [ObservedWay] = []
         for number in 0..<Int64(12) {
             let way = way(isRead: number % 2 == 1, at: second * 1_000_000 + number * 40_000)
-            let took = way.length + Int64(hidden)
+            let took = way.length + Int64(hidden + waits(1))
             ledger.now = way.at
             if way.isRead {
                 let call = program.begin(.range, PBRangeRequest.with { $0.key = .init("/orders/\(number)".utf8) })

@@ -6,10 +6,10 @@ import enum QuarterdeckModel.CallKind
 /// A model of the time that a call waits for: the metrics of the members, and Raft's majority. It computes how much
 /// longer each suspect makes the calls. A follower that the majority does not need adds nothing.
 struct CallPath {
-    private typealias Levels = [MemberID: TimeSpan]
+    typealias Levels = [MemberID: TimeSpan]
 
     /// One metric of each member.
-    private struct Metric {
+    struct Metric {
         var keys: [MemberID: LatencyKey] = [:]
         var before: Levels = [:]
         var now: Levels = [:]
@@ -28,28 +28,27 @@ struct CallPath {
     private static let leastPercent = 15
     private static let sharedDelay = "the way from this console, or the process of every member"
 
-    private let history: LatencyHistory
-    private let scope: LatencyScope
-    private let source: CallSource?
-    private let cluster: ClusterState
-    private let before: Range<Second>
-    private let now: Range<Second>
-    private let leader: MemberID
+    let history: LatencyHistory
+    let scope: LatencyScope
+    let cluster: ClusterState
+    let before: Range<Second>
+    let now: Range<Second>
+    let leader: MemberID
     /// The voters that run, without the leader.
-    private let followers: [MemberID]
+    let followers: [MemberID]
     /// The followers that a majority needs, in addition to the leader.
-    private let needed: Int
+    let needed: Int
     /// The part of the calls that each member got.
     private let shares: [(member: MemberID, share: Double)]
     /// etcd's consensus loop stalls during each fsync. Ours continues, and may commit without the leader.
     private let isEtcd: Bool
-    private let isRead: Bool
+    let isRead: Bool
 
     init(
-        _ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey], source: CallSource?,
+        _ history: LatencyHistory, _ scope: LatencyScope, keys: [LatencyKey],
         cluster: ClusterState, before: Range<Second>, now: Range<Second>
     ) {
-        (self.history, self.scope, self.source, self.cluster) = (history, scope, source, cluster)
+        (self.history, self.scope, self.cluster) = (history, scope, cluster)
         (self.before, self.now) = (before, now)
         let leader = history.leader(at: now.upperBound.previous) ?? cluster.members.first?.id ?? 0
         self.leader = leader
@@ -71,43 +70,53 @@ struct CallPath {
         shares = used.isEmpty ? [(scope.node ?? leader, 1)] : used.map { ($0.key, $0.value / total) }
     }
 
-    /// - Parameter added: the time that a call takes longer.
-    func suspects(sharing added: TimeSpan) -> [LatencySuspect] {
+    /// - Parameters:
+    ///   - whole: the time of a call, before and now. nil: not measured.
+    ///   - added: the time that a call takes longer.
+    func suspects(of whole: (before: TimeSpan?, now: TimeSpan?), sharing added: TimeSpan) -> [LatencySuspect] {
         let disks = metric { history.keys(.walFsync, nodes: [$0])[0] }
-        let (applies, reads) = (metric(.stage(.apply)), metric(.reading))
-        let isProbed = history.series[LatencyKey(.localCall, node: leader)] != nil
-        var processes = metric(isProbed ? .localCall : .stage(.queue))
-        let link = isProbed ? takeLink(from: &processes) : nil
+        let (applies, reads, queues) = (metric(.stage(.apply)), metric(.reading), metric(.stage(.queue)))
+        let isInside = scope.subject != .ownReads && !queues.now.isEmpty
+        var processes = isInside ? queues : metric(.localCall)
+        let link = isInside ? nil : takeLink(from: &processes)
         let others = [disks, applies, reads, processes].map { $0.growth(of: leader) }
         let trips = trips
-        let network = network(trips, disks: disks, processes: processes, besides: others.max() ?? .zero)
         var parts = [
-            network, disk(disks, trips: trips.usual),
-            store(.apply, applies, counts: !isRead), store(.read, reads, counts: scope.subject == .calls(.get)),
-            process(processes, disks: disks, isProbed: isProbed),
+            network(trips, disks: disks, processes: processes, besides: others.max() ?? .zero),
+            disk(disks, trips: trips.usual), store(.apply, applies, counts: !isRead),
+            store(.read, reads, counts: scope.subject == .calls(.get)),
+            isInside ? core(queues) : process(processes, disks: disks),
         ]
         if let link {
-            parts[parts.count - 1].suspect.link = link.now ?? .zero
             let growth = max(.zero, (link.now ?? .zero) - (link.before ?? .zero))
             parts.append((link, scope.subject == .ownReads ? growth : .zero))
         }
-        let waitsForLog = served(applies).owners.allSatisfy { disks.growth(of: $0) * 3 > applies.growth(of: $0) }
-        if !isEtcd, waitsForLog, let index = parts.firstIndex(where: { $0.suspect.kind == .apply }),
-            parts[index].suspect.hasGrown
-        {
-            parts[index].suspect.gap = "not measured now: it includes the wait for the slow log write"
+        for index in parts.indices where !parts[index].suspect.hasGrown { parts[index].adds = .zero }
+        let metrics = Metrics(disks: disks, trips: trips, work: isRead ? reads : applies, processes: processes)
+        let call = isInside ? measured(whole.now, metrics, \.now, in: now) : estimated(whole.now, metrics, parts)
+        let usual = isInside ? whole.before.map { measured($0, metrics, \.before, in: before) } : nil
+        if let wait = call.times[.election] {
+            parts.append((LatencySuspect(kind: .election, phrase: "the wait for a leader", now: wait), wait))
         }
         for index in parts.indices {
-            let isStore = parts[index].suspect.kind == .apply || parts[index].suspect.kind == .read
-            let isInCalls = isStore || source != .store || scope.subject == .ownReads
-            if !isInCalls || !parts[index].suspect.hasGrown { parts[index].adds = .zero }
+            let kind = parts[index].suspect.kind
+            parts[index].suspect.time = call.times[kind]
+            parts[index].suspect.isOnPath = call.times[kind] != nil || call.unknown.contains(kind)
+            if isInside, whole.now != nil, kind != .election {
+                let (before, now) = (usual.map { $0.times[kind] ?? .zero }, call.times[kind] ?? .zero)
+                (parts[index].suspect.before, parts[index].suspect.now, parts[index].suspect.gap) = (before, now, nil)
+                parts[index].adds = parts[index].suspect.hasGrown ? now - (before ?? .zero) : .zero
+            }
+            // The times of the store do not include the other parts.
+            if whole.now == nil, kind != .apply, kind != .read { parts[index].adds = .zero }
         }
         if case .members = scope.subject { return parts.map(\.suspect) + [load] }
-        let whole = max(added.microseconds, parts.reduce(0) { $0 + $1.adds.microseconds })
+        let all = max(added.microseconds, parts.reduce(0) { $0 + $1.adds.microseconds })
         return parts.map { part in
             var suspect = part.suspect
-            let percent = added > .zero ? Int(part.adds.microseconds * 100 / whole) : 0
+            let percent = added > .zero ? Int(part.adds.microseconds * 100 / all) : 0
             suspect.percent = percent >= Self.leastPercent ? percent : 0
+            suspect.minorPercent = percent - suspect.percent
             return suspect
         } + [load]
     }
@@ -115,7 +124,7 @@ struct CallPath {
     // MARK: The model
 
     /// The mean wait of the calls for disks and links.
-    private func wait(disks: Levels, trips: Levels) -> TimeSpan {
+    func wait(disks: Levels, trips: Levels) -> TimeSpan {
         func ranked(_ times: [TimeSpan], _ place: Int) -> TimeSpan { times.sorted().prefix(place).last ?? .zero }
         let own = disks[leader] ?? .zero
         let answers = followers.map { (trips[$0] ?? .zero) + (isRead && !isEtcd ? .zero : disks[$0] ?? .zero) }
@@ -129,12 +138,12 @@ struct CallPath {
     }
 
     /// Weights the time at each member by its share of the calls.
-    private func meanOfCalls(_ time: (MemberID) -> TimeSpan) -> TimeSpan {
+    func meanOfCalls(_ time: (MemberID) -> TimeSpan) -> TimeSpan {
         let mean: Double = shares.reduce(0) { $0 + $1.share * Double(time($1.member).microseconds) }
         return .microseconds(Int64(mean))
     }
 
-    private func metric(_ what: LatencyKey.What) -> Metric { metric { LatencyKey(what, node: $0) } }
+    func metric(_ what: LatencyKey.What) -> Metric { metric { LatencyKey(what, node: $0) } }
 
     private func metric(
         of part: (LatencySeries.Slot) -> TimeSpan? = \.histogram.mean, _ key: (MemberID) -> LatencyKey
@@ -185,7 +194,7 @@ struct CallPath {
 
     // MARK: The suspects
 
-    private typealias Part = (suspect: LatencySuspect, adds: TimeSpan)
+    typealias Part = (suspect: LatencySuspect, adds: TimeSpan)
 
     /// Has the value of the slowest of the owners.
     private func suspect(_ kind: LatencySuspect.Kind, _ metric: Metric, of owners: [MemberID]) -> LatencySuspect {
@@ -200,7 +209,7 @@ struct CallPath {
         return suspect
     }
 
-    private func name(_ member: MemberID) -> String {
+    func name(_ member: MemberID) -> String {
         cluster.members.first { $0.id == member }?.name ?? Format.hex(member)
     }
 
@@ -296,20 +305,30 @@ struct CallPath {
         return link
     }
 
-    private func process(_ metric: Metric, disks: Metric, isProbed: Bool) -> Part {
+    /// One node is named only if its wait stands out: nodes that share a machine wait by chance.
+    private func core(_ queues: Metric) -> Part {
+        let longest = queues.now.values.max() ?? .zero
+        let slow = cluster.members.map(\.id).filter { queues.now[$0] ?? .zero > longest / 10 }
+        let isOne = slow.count == 1 && queues.now.count > 1 && queues.growth(of: slow[0]) > .zero
+        var suspect = suspect(.core, queues, of: isOne ? slow : cluster.members.filter(\.isUp).map(\.id))
+        suspect.phrase = isOne ? "the wait for a core on \(name(slow[0]))" : "the nodes' wait for a core"
+        return (suspect, served(queues, alsoAt: leader).adds)
+    }
+
+    private func process(_ metric: Metric, disks: Metric) -> Part {
         let (owners, adds) = served(metric, alsoAt: leader)
         var suspect = suspect(.process, metric, of: owners)
         let names = Format.list(owners.map(name).sorted())
         let late =
             owners.count > 1 ? "the processes of \(names), which answer" : "the process of \(names), which answers"
-        suspect.phrase = isProbed ? "\(late) late" : "the queue\(owners.count > 1 ? "s" : "") on \(names)"
+        suspect.phrase = "\(late) late"
         if isUnknown(suspect) { suspect.gap = "not measured yet: no call was timed" }
         // etcd checks a user in its store, which a slow commit locks.
         if isEtcd, suspect.hasGrown, owners.allSatisfy({ disks.growth(of: $0) > metric.growth(of: $0) }) {
             suspect.gap = "not measured now: the calls that time it may wait for the disk"
         }
         let growths = ([leader] + followers).map(metric.growth)
-        guard isProbed, suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? .zero else {
+        guard suspect.hasGrown, let least = growths.min(), least * 2 > growths.max() ?? .zero else {
             return (suspect, adds)
         }
         // A slow path from the console looks the same, and the programs may take another path.

@@ -15,6 +15,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     package let scope: LatencyScope
     package let keys: [LatencyKey]
     package let source: CallSource?
+    /// The seconds before the slowdown, or else the minute before.
     package let before: Range<Second>
     package let now: Range<Second>
     /// The median of the seconds' means. nil: there were no calls.
@@ -36,19 +37,18 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     /// - Parameters:
     ///   - second: the present one, which is not complete.
     ///   - cursor: the seconds to diagnose. nil: the last ones.
-    ///   - baseline: the seconds to compare with. nil: those before the slowdown, or else the minute before.
     package init(
         _ history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Second,
-        cursor: Range<Second>? = nil, baseline: Range<Second>? = nil
+        cursor: Range<Second>? = nil
     ) {
-        self.init(measuring: history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
+        self.init(measuring: history, scope, cluster: cluster, at: second, cursor: cursor)
         self = explained(history, cluster)
     }
 
     /// Leaves out the suspects, which are most of the work.
     private init(
         measuring history: LatencyHistory, _ scope: LatencyScope, cluster: ClusterState, at second: Second,
-        cursor: Range<Second>?, baseline: Range<Second>?
+        cursor: Range<Second>?
     ) {
         self.scope = scope
         var now = cursor ?? second.preceding(Self.nowSpan)
@@ -69,11 +69,10 @@ package struct LatencyDiagnosis: Hashable, Sendable {
         let end = stall?.seconds.lowerBound ?? now.lowerBound
         let recent = end.preceding(Self.beforeSpan)
         let isAfter = earlier.map { recent.overlaps($0.seconds) || $0.seconds.upperBound == now.lowerBound } ?? false
-        before = baseline ?? slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
+        before = slowdown?.before ?? (isAfter ? earlier?.before : nil) ?? recent
         (meanBefore, meanNow) = (history.level(keys, before), history.level(keys, now))
         var added = TimeSpan.zero
-        if let meanBefore, let meanNow, slowdown != nil || baseline != nil, Slowdown.isSlow(meanNow, usual: meanBefore)
-        {
+        if let meanBefore, let meanNow, slowdown != nil, Slowdown.isSlow(meanNow, usual: meanBefore) {
             added = meanNow - meanBefore
         }
         isSlower = added > .zero
@@ -86,14 +85,24 @@ package struct LatencyDiagnosis: Hashable, Sendable {
 
     private func explained(_ history: LatencyHistory, _ cluster: ClusterState) -> LatencyDiagnosis {
         var result = self
-        let path = CallPath(history, scope, keys: keys, source: source, cluster: cluster, before: before, now: now)
-        result.suspects = path.suspects(sharing: isSlower ? added : .zero)
+        let path = CallPath(history, scope, keys: keys, cluster: cluster, before: before, now: now)
+        result.suspects = path.suspects(of: (isWhole ? meanBefore : nil, whole), sharing: isSlower ? added : .zero)
         return result
     }
 
     /// The suspects that have a share in the added time, the largest first.
     package var causes: [LatencySuspect] { suspects.filter { $0.percent > 0 }.sorted { $0.percent > $1.percent } }
-    package var unexplainedPercent: Int { 100 - suspects.reduce(0) { $0 + $1.percent } }
+    package var unmeasuredPercent: Int { 100 - suspects.reduce(0) { $0 + $1.percent + $1.minorPercent } }
+
+    /// Whether the values are those of whole calls.
+    private var isWhole: Bool {
+        if case .members = scope.subject { false } else { source != .store || scope.subject == .ownReads }
+    }
+
+    /// The time of one call. nil: only its parts are measured.
+    package var whole: TimeSpan? { isWhole ? meanNow : nil }
+    /// The time of a call that no part accounts for.
+    package var unmeasured: TimeSpan? { whole.map { suspects.compactMap(\.time).reduce($0, -) } }
 
     private var added: TimeSpan { (meanNow ?? .zero) - (meanBefore ?? .zero) }
 
@@ -101,12 +110,12 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     /// that has calls. The observer's own reads count only if no program's calls are slower, or if they explain them.
     package static func foremost(
         _ history: LatencyHistory, program: String? = nil, node: MemberID? = nil, cluster: ClusterState,
-        at second: Second, cursor: Range<Second>? = nil, baseline: Range<Second>? = nil
+        at second: Second, cursor: Range<Second>? = nil
     ) -> LatencyDiagnosis {
         func diagnose(_ subject: LatencyScope.Subject) -> LatencyDiagnosis {
             let scope = LatencyScope(subject, program: program, node: node)
             return LatencyDiagnosis(
-                measuring: history, scope, cluster: cluster, at: second, cursor: cursor, baseline: baseline)
+                measuring: history, scope, cluster: cluster, at: second, cursor: cursor)
         }
         let all = history.subjects(program: program, members: cluster.members.map(\.id), at: second).map(diagnose)
         let isAnyAnswered = all.contains { $0.meanNow != nil }
@@ -154,7 +163,7 @@ extension LatencyHistory {
     }
 
     /// The median of the seconds' values, so that one slow second does not change it.
-    func level(_ keys: [LatencyKey], _ range: Range<Second>) -> TimeSpan? {
+    package func level(_ keys: [LatencyKey], _ range: Range<Second>) -> TimeSpan? {
         means(keys, range).map(\.mean).median ?? level(keys, range, of: \.histogram.mean)
     }
 

@@ -7,21 +7,29 @@ package struct LatencySuspect: Hashable, Sendable {
         case network, disk
         /// The store's work: for writes, and for reads.
         case apply, read
-        /// The wait until a member's process takes up a call.
+        /// The delay with which a member's process answers a probe.
         case process
+        /// The waits of our nodes' threads for a core, and for each other.
+        case core = "cpu wait"
         /// The round trip between this console and the cluster. Only the console's own calls wait for it.
         case link = "my link"
+        /// Listed only for calls that have waited for an election.
+        case election = "no leader"
         /// It is not a time, and so has no share.
         case load
     }
 
     package var kind: Kind
+    /// Its time in one call of now. nil: it is not measured.
+    package var time: TimeSpan?
+    /// Whether this kind of call waits for it.
+    package var isOnPath = false
     /// The members that it was measured on: `n1 → n2, n3`. Empty if it cannot be measured.
     package var owner = ""
     /// The part in a sentence: `the disk of n1`.
     package var phrase = ""
     /// The series of its metric.
-    package var keys: [LatencyKey] = []
+    var keys: [LatencyKey] = []
     package var before: TimeSpan?
     package var now: TimeSpan?
     /// The load has these instead: calls or writes a second.
@@ -31,8 +39,8 @@ package struct LatencySuspect: Hashable, Sendable {
     package var gap: String?
     /// Its share of the time that the calls take longer. Above 0 only if its own value has grown.
     package var percent = 0
-    /// The part of each measurement that is the console's own round trip.
-    var link = TimeSpan.zero
+    /// A share that is too small to be named.
+    var minorPercent = 0
 
     /// A smaller growth is noise.
     static let leastGrowth = TimeSpan.microseconds(500)
@@ -50,11 +58,6 @@ package struct LatencySuspect: Hashable, Sendable {
     static func hasGrown(_ before: TimeSpan?, _ now: TimeSpan?) -> Bool {
         guard let before, let now else { return false }
         return now - before >= max(leastGrowth, (before / 2).truncated(to: .microseconds(1)))
-    }
-
-    /// Its time in one slot of its series.
-    package func time(in slot: LatencySeries.Slot) -> TimeSpan? {
-        kind == .network ? slot.floor : slot.histogram.mean.map { max(.zero, $0 - link) }
     }
 }
 

@@ -37,26 +37,23 @@ package struct LatencyText {
     package func measurement(isPast: Bool) -> [String] {
         if let stall = diagnosis.stall { return texts(of: stall) }
         guard let now = diagnosis.meanNow else { return [] }
-        guard diagnosis.isSlower, let before = diagnosis.meanBefore else { return level(now, isPast: isPast) }
+        guard diagnosis.isSlower, let before = diagnosis.meanBefore, let slowdown = diagnosis.slowdown else {
+            return level(now, isPast: isPast)
+        }
         let factor = "\(Format.count((now + before / 2).count(of: max(.microseconds(1), before)))) times slower"
         let change = "\(Self.number(before)) → \(Self.time(now))"
-        let claim: String
-        if let slowdown = diagnosis.slowdown, slowdown.before == diagnosis.before {
-            let start = clock(slowdown.seconds.lowerBound)
-            claim =
-                slowdown.isOver
-                ? "\(title) were \(factor) for \(Format.period(slowdown.seconds.length)) from \(start)"
-                : "\(title) have been \(factor) since \(start)"
-        } else {
-            claim = "\(title) are \(factor) than at the baseline"
-        }
+        let start = clock(slowdown.seconds.lowerBound)
+        let claim =
+            slowdown.isOver
+            ? "\(title) were \(factor) for \(Format.period(slowdown.seconds.length)) from \(start)"
+            : "\(title) have been \(factor) since \(start)"
         let cause = diagnosis.causes.first
         let whole = cause.map { " \($0.percent) % of the added time is \($0.phrase)." } ?? ""
-        let word = cause?.kind.rawValue ?? "unexplained"
-        let brief = "\(title): \(change), \(word)"
-        let short = "\(title) \(diagnosis.slowdown?.isOver == true ? "were" : "are") \(factor): \(change)."
+        let brief = "\(title): \(change)" + (cause.map { ", \($0.kind.rawValue)" } ?? "")
+        let short = "\(title) \(slowdown.isOver ? "were" : "are") \(factor): \(change)."
         let texts = ["\(claim): mean \(change).\(whole)", "\(claim): mean \(change).", "\(claim): \(change)."]
-        return texts + [short, brief]
+        let dated = slowdown.isOver ? [] : ["\(title) are \(factor) since \(start): \(change)."]
+        return texts + dated + [short, brief]
     }
 
     private func texts(of stall: CallStall) -> [String] {
@@ -109,17 +106,17 @@ package struct LatencyText {
         return ["\(claim)\(tail).\(usual)", "\(claim)\(tail).", "\(claim).", "\(title): \(Self.time(mean))"]
     }
 
-    /// The second sentence of a slowdown: the other causes, the unexplained rest, and what has not changed.
+    /// The second sentence of a slowdown: the other causes, the rest that is not measured, and what has not changed.
     /// - Parameter namesFirstCause: the first sentence had room for it.
     package func explanation(namesFirstCause: Bool) -> [String] {
         let causes = diagnosis.causes
-        let rest = diagnosis.unexplainedPercent
+        let rest = diagnosis.unmeasuredPercent
         func shares(isShort: Bool = false, _ text: (LatencySuspect) -> String) -> String {
             var parts = causes.enumerated().dropFirst(namesFirstCause ? 1 : 0).map { place, cause in
                 "\(cause.percent) % \(place == 0 && !isShort ? "of the added time " : "")is \(text(cause))"
             }
-            if rest >= 10 { parts.append("\(parts.isEmpty ? "The other " : "")\(rest) % is unexplained") }
-            if causes.isEmpty { return "The added time is unexplained." }
+            if rest >= 10 { parts.append("\(parts.isEmpty ? "The other " : "")\(rest) % is not measured") }
+            if causes.isEmpty { return "No measured part has grown." }
             return parts.isEmpty ? "" : parts.joined(separator: "; ") + "."
         }
         func names(_ isWanted: (LatencySuspect) -> Bool) -> String? {
@@ -137,8 +134,8 @@ package struct LatencyText {
         if let compaction = history.compactions.last(where: { Second($0).since(start).magnitude <= .seconds(5) }) {
             facts.append("A compaction began at \(clock(Second(compaction))).")
         }
-        if let unknown = names({ $0.gap != nil }) { facts.append("No data for \(unknown).") }
-        if let same = names({ $0.isCompared && !$0.hasGrown }) {
+        if let unknown = names({ $0.gap != nil && $0.isOnPath }) { facts.append("No data for \(unknown).") }
+        if let same = names({ $0.isCompared && !$0.hasGrown && ($0.isOnPath || $0.kind == .load) }) {
             facts.append("No clear rise in \(same).")
         }
         let long = (0...facts.count).reversed().map { count in
