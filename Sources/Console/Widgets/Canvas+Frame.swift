@@ -7,6 +7,7 @@ package struct FrameLines: Hashable, Sendable {
 
     package static let light = FrameLines(corners: ["╭", "╮", "╯", "╰"], horizontal: "─", vertical: "│")
     package static let heavy = FrameLines(corners: ["┏", "┓", "┛", "┗"], horizontal: "━", vertical: "┃")
+    static let overlay = FrameLines(corners: ["┍", "┑", "╯", "╰"], horizontal: "─", vertical: "│")
     package static let dashed = FrameLines(corners: light.corners, horizontal: "┄", vertical: "╎")
 }
 

@@ -4,8 +4,8 @@ import QuarterdeckModel
 package struct Canvas {
     package var grid: CellGrid
     package private(set) var clip: Rect
-    /// Panels that are narrower than this have a frame, since another one is beside them.
-    package var framedBelowColumns = 0
+    /// False in a small window, which has one panel and no room for its sides.
+    package var hasFrames = true
     /// Only a frame that is drawn to resolve a click has them.
     package var buttons: ButtonMap?
     let audit: DrawingAudit?
@@ -127,80 +127,8 @@ package struct Canvas {
         }
     }
 
-    /// Draws a panel's title, a line, and facts at the end of the line. The line is heavy for the panel that has the keyboard.
-    /// It continues as a frame if the panel is narrower than `framedBelowColumns`.
-    /// - Parameters:
-    ///   - right: facts, the most important first. The last ones are left out where there is no room.
-    ///   - keys: keys that act in this panel, and what is being done in it: behind the facts, or below the content where that line has no room.
-    /// - Returns: the place of the content. Text begins at its left edge.
-    @discardableResult
-    package mutating func panel(_ rect: Rect, isFocused: Bool = false, title: [Span], right: [Span] = [], keys: [Span] = []) -> Rect {
-        guard !rect.isEmpty else { return .empty }
-        let place = rect.content, width = min(title.cellWidth, place.columns)
-        audit?.room.panels.append(place.intersection(clip))
-        let isFramed = rect.columns < framedBelowColumns && rect.rows > 1
-        if isFramed { frame(rect, isFocused ? .heavy : .light, .ink(isFocused ? .focus : .border), hasTop: false) }
-        spans(title, place.column, rect.row, width: width)
-        let start = place.column + width + (width > 0 ? 1 : 0)
-        let room = place.endColumn - start - Canvas.shortestLine - 1, gap = right.isEmpty || keys.isEmpty ? [] : [Span("  ")]
-        let hasRoom = (right + gap + keys).cellWidth <= room
-        let facts = hasRoom ? right + gap + keys : Canvas.shortened(right, room)
-        if !hasRoom { caption(keys, below: rect) }
-        let end = place.endColumn - (facts.isEmpty ? isFramed ? -1 : 0 : facts.cellWidth + 1)
-        line(start, rect.row, width: end - start, .ink(isFocused ? .focus : .border), isHeavy: isFocused)
-        spans(facts, end + 1, rect.row, width: facts.cellWidth)
-        return place
-    }
-
-    private static let shortestLine = 2
-
-    /// As many facts as fit. Only a single one is cut.
-    private static func shortened(_ all: [Span], _ room: Int) -> [Span] {
-        var facts = all
-        while !facts.isEmpty, facts.cellWidth > room { facts.removeLast() }
-        if facts.isEmpty, let first = all.first, room >= 12 { return [first.with(text: Format.fitted(first.text, room))] }
-        // The sign before a fact goes with it.
-        while let last = facts.last, facts.count < all.count, !last.text.contains(where: { $0 != " " && $0 != "·" }) { facts.removeLast() }
-        return facts
-    }
-
     package mutating func line(_ column: Int, _ row: Int, width: Int, _ style: Style = .ink(.border), isHeavy: Bool = false) {
         fill(Rect(column: column, row: row, columns: max(0, width), rows: 1), isHeavy ? "━" : "─", style)
-    }
-
-    /// A frame: for what is drawn over a screen, such as a form.
-    @discardableResult
-    package mutating func box(_ rect: Rect, title: [Span] = [], right: [Span] = [], fill: Slot? = nil) -> Rect {
-        guard rect.columns >= 2, rect.rows >= 2 else { return .empty }
-        var style = Style.ink(.border), top = Style.ink(title.isEmpty ? .border : .focus)
-        if let fill {
-            self.fill(rect, " ", Style.plain.on(fill))
-            (style, top) = (style.on(fill), top.on(fill))
-        }
-        let isHeavy = !title.isEmpty, last = rect.endColumn - 1, bottom = rect.endRow - 1
-        line(rect.column, rect.row, width: rect.columns, top, isHeavy: isHeavy)
-        line(rect.column, bottom, width: rect.columns, style)
-        for row in rect.row + 1..<bottom {
-            glyph("│", rect.column, row, style)
-            glyph("│", last, row, style)
-        }
-        glyph(isHeavy ? "┍" : "╭", rect.column, rect.row, top)
-        glyph(isHeavy ? "┑" : "╮", last, rect.row, top)
-        glyph("╰", rect.column, bottom, style)
-        glyph("╯", last, bottom, style)
-
-        // `┍━ Title ━━━━━ facts ━┑`: the title has priority, and facts are cut or left out.
-        func caption(_ spans: [Span], _ column: Int, width: Int) {
-            text(" ", column, rect.row, style)
-            self.spans(fill.map { slot in spans.map { $0.on(slot) } } ?? spans, column + 1, rect.row, width: width)
-            text(" ", column + 1 + width, rect.row, style)
-        }
-        let room = rect.columns - 6
-        guard room > 0 else { return rect.inset() }
-        let titleWidth = min(title.cellWidth, room), left = rect.columns - 5 - (title.isEmpty ? 0 : titleWidth + 2), factsWidth = min(right.cellWidth, left - 2)
-        if !title.isEmpty { caption(title, rect.column + 2, width: titleWidth) }
-        if right.cellWidth > 0, left > 4 { caption(right, last - 3 - factsWidth, width: factsWidth) }
-        return rect.inset()
     }
 
     /// A scroll mark at a panel's right edge: which part of `total` rows is visible.

@@ -1,11 +1,9 @@
-/// The scales of charts. They begin at 0 and end at a round number, so that they rarely change.
+/// The scales of counts. They begin at 0 and end at a round number, so that they rarely change.
 package enum ChartScale {
-    /// No scale of times ends below this. The noise of a fast cluster then stays near the floor.
-    package static let calmMicroseconds = 20_000
     /// It replaces the top of a value that is above its scale.
     package static let cutMark: Unicode.Scalar = "↑"
 
-    /// The end of the scale of every chart over time. It follows a rise that lasts for three values. One or two high
+    /// The end of the scale of a chart over time. It follows a rise that lasts for three values. One or two high
     /// values do not flatten the others: they are cut, and get `cutMark`.
     /// - Parameter values: one for each column, or for each measurement if those are fewer. nil: not measured.
     package static func top(of values: [Int?], atLeast least: Int) -> Int {

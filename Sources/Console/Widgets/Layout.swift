@@ -22,7 +22,8 @@ package struct ScreenLayout: Hashable {
     /// The row where the body begins below a headline of two lines.
     package static let lowestBodyRow = 4
 
-    package init(_ size: Size, hasSecondLine: Bool = true) {
+    /// - Parameter isReplay: the bar of a replay is always there, so it gets a row below the body.
+    package init(_ size: Size, hasSecondLine: Bool = true, isReplay: Bool = false) {
         var rest = Rect(column: 0, row: 0, columns: size.columns, rows: size.rows)
         let isSmall = ScreenLayout.isSmall(size)
         header = rest.takeTop(1)
@@ -32,6 +33,7 @@ package struct ScreenLayout: Hashable {
         window = rest
         body = isSmall ? Rect(column: rest.column, row: rest.row, columns: rest.columns + 1, rows: rest.rows + 1) : rest
         news = isSmall ? .empty : Rect(column: rest.column, row: rest.endRow - 1, columns: rest.columns, rows: 1)
+        if isReplay, !isSmall { body.rows -= 1 }
     }
 }
 

@@ -1,7 +1,8 @@
-/// Checks that room follows content. It reads the finished cells, so it shares no rule with the layouts.
+/// Checks that room follows content, and that all content is in whole frames. It reads the finished cells, so it
+/// shares no rule with the layouts.
 package struct RoomAudit {
     package private(set) var faults: [String] = []
-    /// The contents of the panels that have not been checked yet.
+    /// The panels that have not been checked yet, with their frames.
     var panels: [Rect] = []
     /// The places of the lists that have more rows than they show.
     var shortLists: [Rect] = []
@@ -14,7 +15,9 @@ package struct RoomAudit {
     private static let phrases = ["ing", "metrics", "nodes", "defragment", " "]
 
     /// Call it before anything is drawn over the panels.
-    mutating func check(_ grid: CellGrid) {
+    mutating func check(_ grid: CellGrid, hasFrames: Bool) {
+        if hasFrames { checkFrames(grid) }
+        panels = panels.map(\.content)
         for panel in panels {
             checkColumns(of: panel, grid)
             if shortLists.contains(where: { !$0.intersection(panel).isEmpty }) { checkRows(around: panel, grid) }
@@ -29,6 +32,27 @@ package struct RoomAudit {
             return
         }
         faults.append("\"\(text)\" is left out beside free room: \(grid.text(row: row.row))")
+    }
+
+    private mutating func checkFrames(_ grid: CellGrid) {
+        let corners: Set<UInt32> = Set((FrameLines.light.corners + FrameLines.heavy.corners).map(\.value))
+        for (index, panel) in panels.enumerated() {
+            let ends: [UInt32] = [panel.row, panel.endRow - 1].flatMap { row in
+                [grid[panel.column, row].scalar, grid[panel.endColumn - 1, row].scalar]
+            }
+            let isApart: Bool = panels[..<index].allSatisfy { $0.intersection(panel).isEmpty }
+            let hasSides: Bool = (panel.row..<panel.endRow).allSatisfy { row in
+                grid[panel.column, row].scalar != 0x20 && grid[panel.endColumn - 1, row].scalar != 0x20
+            }
+            if isApart, hasSides, corners.isSuperset(of: ends) { continue }
+            faults.append("a frame is broken: \(grid.text(row: panel.row, from: panel.column, to: panel.endColumn))")
+        }
+        for row in 0..<grid.size.rows {
+            let isStray: Bool = (0..<grid.size.columns).contains { column in
+                grid[column, row].scalar != 0x20 && !panels.contains { $0.contains(Position(column: column, row: row)) }
+            }
+            if isStray { faults.append("text is outside of the panels: \(grid.text(row: row))") }
+        }
     }
 
     private mutating func checkColumns(of panel: Rect, _ grid: CellGrid) {
@@ -68,7 +92,7 @@ package struct RoomAudit {
 
 extension Canvas {
     /// Checks the panels that were drawn since the last call.
-    package func auditRoom() { audit?.room.check(grid) }
+    package func auditRoom() { audit?.room.check(grid, hasFrames: hasFrames) }
 
     package func auditShortList(in area: Rect) { audit?.room.shortLists.append(area) }
 

@@ -54,7 +54,7 @@ import Testing
                 + Election.Phase.allCases.map(\.title), on: .elections)
         check(LatencySuspect.Kind.allCases.map(\.rawValue), on: .latency)
         check(LatencySource.allCases.map { $0.title.lowercased() }, on: .latency)
-        check(["p50", "baseline", "own reads", "queue", "failed"], on: .latency)
+        check(["p50", "cpu wait", "own reads", "queue", "failed"], on: .latency)
         check(["rev", "v3", "lease", "created", "◷ 27s", "Δ12s", "compacted"], on: .keys)
         check(["test writes", "workload", "linearizable", "serializable", "learner", "heartbeat", "alarm", "quota", "endpoint", "defragment"], on: .chaos)
         check(LogLine.Level.allCases.map(\.label), on: .log)

@@ -11,7 +11,7 @@ import Testing
 
 /// Made-up minutes of the Latency view: a program, a workload, a slow disk, slow links, a leader that dies.
 enum LatencyScene: String, CaseIterable {
-    case empty, calm, live, figures, disk, heatMap, cursor, fsync, attached, slow, violation, form, formProblem, ended
+    case empty, calm, live, enlarged, disk, heatMap, cursor, fsync, attached, slow, violation, form, formProblem, ended
 
     static func play(_ scene: LatencyScene, _ size: Size, glyphs: GlyphSet = .unicode) -> Session {
         var s = Session(size, kind: scene == .attached ? .attached : .playground, mode: .readWrite, glyphs: glyphs)
@@ -22,7 +22,7 @@ enum LatencyScene: String, CaseIterable {
         case .live: live(&s)
         case .calm: disks(&s, slowSeconds: 0)
         case .disk: disks(&s, slowSeconds: 14)
-        case .figures:
+        case .enlarged:
             live(&s)
             s.press(KeyPress("+"))
         case .heatMap:
@@ -167,8 +167,10 @@ extension Sample {
             for rows in stride(from: 24, through: 90, by: 5) {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for (focus, isEnlarged) in LatencyScreen.panels.flatMap({ [($0, false), ($0, true)] }) {
-                    let layout = LatencyLayout(body: body, focus: focus, isEnlarged: isEnlarged, hasWorkload: true)
-                    let panels = [layout.chart, layout.callers, layout.slow, layout.members]
+                    let layout = LatencyLayout(
+                        body: body, focus: focus, isEnlarged: isEnlarged, rows: (rows % 9 + 1, 4, 30), hasWay: true,
+                        hasWorkload: true)
+                    let panels = [layout.chart, layout.parts, layout.members, layout.callers, layout.slow, layout.way]
                     for (index, panel) in panels.enumerated() where !panel.isEmpty {
                         #expect(panel.rows >= 4 && panel.intersection(body) == panel, "\(columns)x\(rows) \(focus)")
                         for other in panels[(index + 1)...] { #expect(panel.intersection(other).isEmpty) }
@@ -184,20 +186,62 @@ extension Sample {
         var session = LatencyScene.play(.disk, size)
         for _ in LatencyScreen.panels {
             let screen = session.screen
-            #expect(screen.contains("times slower since") && screen.contains("\n! disk "), "\(screen)")
-            #expect(!screen.contains("\n  network "), "only what has grown is drawn")
+            #expect(screen.contains("times slower since") && screen.contains(#/disk +━+.* ms ↑/#), "\(screen)")
+            #expect(["network", "apply", "cpu wait", "p50", "p99"].allSatisfy { screen.contains($0) }, "\(screen)")
             session.press(.tab)
         }
-        session.press(KeyPress("+"))
-        let screen = session.screen
-        #expect(LatencySuspect.Kind.allCases.filter { $0 != .link }.allSatisfy { screen.contains("\n\($0 == .disk ? "!" : " ") \($0) ") })
-        #expect(["p50", "p99", "max", "failed", "Timed by"].allSatisfy { screen.contains($0) }, "\(screen)")
     }
 
     @Test func aFastClusterLooksCalm() {
         let session = LatencyScene.play(.calm, Size(columns: 80, rows: 24))
-        #expect(!session.grid.lines[2...].joined().contains { "▅▆▇█!".contains($0) }, "\(session.screen)")
+        #expect(!session.grid.lines[2...].joined().contains { "▄▅▆▇!↑".contains($0) }, "\(session.screen)")
         #expect(!session.grid.styleMap.contains("warn"))
+    }
+
+    /// The rows of the chart that have a cell in the last column, and the row of each label.
+    private static func chart(_ session: Session) -> (filled: [Int], labels: [String: Int]) {
+        let screen = session.model.latencyScreen
+        let area = screen.plotArea(screen.layout(screen.bodyRect).chart)
+        let (grid, rows, cell) = (session.grid, area.row..<area.endRow, screen.axis.cells.upperBound - 1)
+        let labels = rows.map { (String(grid.text(row: $0, from: 2, to: 8).drop { $0 == " " }), $0) }
+        return (rows.filter { (0x2588...0x2593).contains(grid[cell, $0].scalar) }, Dictionary(labels) { first, _ in first })
+    }
+
+    @Test(arguments: [1, 30, 5_000], GoldenTests.sizes)
+    func theChartIsTheSameAtEveryRateAndATimeoutDoesNotFlattenIt(rate: Int, size: Size) {
+        var session = Session(size)
+        session.press(KeyPress("5"))
+        func play(_ times: [Int]) {
+            session.wait(1_000)
+            session.tell(.workload(Sample.workload(at: Second(session.model.now).start, puts: times, gets: [])))
+            session.act(.resized(size))
+        }
+        play([7_000_000])
+        for (time, label) in [(1_000, "1 ms"), (10_000, "10 ms"), (100_000, "100 ms")] {
+            for _ in 0..<3 { play(Array(repeating: time, count: rate)) }
+            let (filled, labels) = Self.chart(session)
+            #expect(filled == [labels[label]], "\(session.screen)")
+        }
+        play(Array(repeating: 1_000, count: rate) + [1_000_000])
+        let (filled, labels) = Self.chart(session)
+        #expect(filled == [labels["1 s"], labels["1 ms"]], "\(session.screen)")
+    }
+
+    @Test(arguments: GoldenTests.sizes)
+    func aFaultAndItsElectionAreNamedOnTheAxis(size: Size) {
+        var (session, cluster) = Self.healthy(seconds: 40)
+        session.act(.resized(size))
+        let now = session.model.now
+        session.tell(.faults([ActiveFault(id: 1, fault: .kill(cluster.followers[0]), since: now)]))
+        let elected = ClusterEvent.Kind.elected(
+            leader: "n3", previous: "n1", fromTerm: 11, term: 12, unavailableMilliseconds: nil, toleranceMilliseconds: nil)
+        for second in 0..<5 {
+            let events = cluster.play(second: session.model.now.second)
+            session.wait(1_000)
+            if second == 0 { session.tell(.events([ClusterEvent(id: 901, at: session.model.now, kind: elected)])) }
+            for event in events { session.tell(event) }
+        }
+        #expect(session.screen.contains(#/┗.*n1 killed.*n3 elected/#), "\(session.screen)")
     }
 
     @Test func reportsDoNotEachCostADiagnosis() {
@@ -235,15 +279,6 @@ extension Sample {
         session.press(KeyPress("1"))
         #expect(session.userCommands.last == .scrapeMetrics(false))
         #expect(session.commands.count { if case .scrapeMetrics = $0 { true } else { false } } == 2)
-    }
-
-    @Test func aBaselineReplacesTheTimeBefore() {
-        var session = LatencyScene.play(.live, Size(columns: 120, rows: 36))
-        session.press(KeyPress("+"), KeyPress("b"))
-        #expect(session.screen.contains("baseline marked") && session.screen.contains("BASELINE"))
-        #expect(!session.screen.contains("times slower"))
-        session.press(KeyPress("c"))
-        #expect(session.screen.contains("times slower since"))
     }
 
     @Test func theWorkloadsQueueIsNotTheClustersTime() {
@@ -284,7 +319,7 @@ extension Sample {
             session.wait(1_000)
             for event in events { session.tell(event) }
         }
-        #expect(session.screen.contains(#/put p99 ms (.*\n){1,5}.* 0 +[▁-█]+ +\d/#))
+        #expect(session.screen.contains(#/put p99 ms (.*\n){1,5}.* [▁-█]+ +\d/#))
     }
 
     /// What is drawn above "now" is of now.
@@ -376,7 +411,7 @@ extension Sample {
             session.wait(1_000)
             for event in events { session.tell(event) }
         }
-        let row = session.screen.split(separator: "\n").first { $0.contains("▽") } ?? ""
+        let row = session.screen.split(separator: "\n").first { $0.contains("healed") } ?? ""
         #expect(row.ranges(of: "healed").count == 1, "\(row)")
     }
 

@@ -152,7 +152,9 @@ extension ClusterReader {
     /// `--read-only` and a recording win over the mode of the cluster.
     package var mode: WriteMode { isReadOnly || replay != nil ? .readOnly : cluster.mode }
 
-    package var screenLayout: ScreenLayout { ScreenLayout(size, hasSecondLine: world.hasSecondLine) }
+    package var screenLayout: ScreenLayout {
+        ScreenLayout(size, hasSecondLine: world.hasSecondLine, isReplay: replay != nil)
+    }
     package var bodyRect: Rect { screenLayout.body }
 
     /// For file names: `184207`.

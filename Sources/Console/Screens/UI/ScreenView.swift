@@ -25,9 +25,8 @@ private func draw(_ model: Model, _ canvas: inout Canvas) {
     guard !model.isTooSmall else { return model.drawTooSmall(&canvas) }
     var layout = model.screenLayout
     layout.header.columns += model.world.lessonColumns
-    canvas.framedBelowColumns = model.isSmall ? 0 : layout.window.columns
+    canvas.hasFrames = !model.isSmall
     if !model.isReviewing { canvas.within(layout.window) { model.shownScreen.draw(model, &$0, layout.body) } }
-    canvas.framedBelowColumns = 0
     canvas.auditRoom()
     if let cursor = canvas.grid.cursor, !layout.window.contains(cursor) { canvas.grid.cursor = nil }
     model.drawTabs(&canvas)
@@ -185,7 +184,7 @@ extension Model {
             drawReplay(&canvas, rect, replay, isBrief: isSaying)
             x = isSaying ? rect.column + 12 : replayBar(rect).endColumn + 20
         } else if let narration {
-            canvas.fill(rect)
+            canvas.clear(rect, forText: news == nil ? min(narration.cellWidth, end - x) : end - x)
             // A running scenario shows its progress in every view. Receipts of its acts are in the events.
             x += canvas.spans(narration, x, rect.row, width: end - x) + 2
         }

@@ -101,7 +101,7 @@ extension Model {
             return .choice { [start = replay.start] in $0.ask(.replay(.seek(start.later(by: .milliseconds(offset))))) }
         }
         let place = Int(min(length, max(0, now.since(replay.start).milliseconds)) * Int64(bar.columns - 1) / length)
-        for column in 0..<bar.columns { canvas.glyph(column <= place ? "━" : "─", bar.column + column, bar.row, .ink(column <= place ? .accent : .faint)) }
+        canvas.gauge(place + 1, of: bar.columns, bar.column, bar.row, width: bar.columns, .ink(.accent))
         for mark in marks {
             let column = Int(
                 min(length, max(0, mark.since(replay.start).milliseconds)) * Int64(bar.columns - 1) / length)

@@ -50,10 +50,10 @@ extension ClustersScreen {
     /// Below the list: everything about the selected cluster, in so many lines.
     private static let detailRows = 3
 
-    package func listPart(of panel: Panel, _ inside: Rect) -> Rect {
-        var rest = inside
-        if rest.rows > 9 { _ = rest.takeBottom(Self.detailRows + 1) }
-        return rest
+    package func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        var list = body
+        if body.rows > 11, state.clusters?.isEmpty == false { _ = list.takeBottom(Self.detailRows + 2) }
+        return [(.clusters, list)]
     }
 
     package func draw(_ canvas: inout Canvas, _ body: Rect) {
@@ -63,11 +63,10 @@ extension ClustersScreen {
         if !all.isEmpty { facts.append(Span(Format.plural(Int64(all.count), "cluster"), .dim)) }
         var table = Table(shown, columns, empty: emptyLines)
         table.remark = { cluster in notice(of: cluster).map { (cluster.health == nil ? 1 : 2, [$0]) } }
-        let inside = drawList(&canvas, body, .clusters, title: [Span("Clusters", .title, .bold)], right: facts, table)
-        let list = listPart(of: .clusters, inside)
-        if !all.isEmpty, list.endRow < inside.endRow {
-            drawDetail(&canvas, Rect(column: inside.column, row: list.endRow, columns: inside.columns, rows: inside.endRow - list.endRow))
-        }
+        var rest = body
+        let list = rest.takeTop(places(body)[0].rect.rows)
+        drawList(&canvas, list, .clusters, title: [Span("Clusters", .title, .bold)], right: facts, table)
+        drawDetail(&canvas, rest)
     }
 
     private var emptyLines: [[Span]] {
@@ -146,8 +145,8 @@ extension ClustersScreen {
 
     // MARK: The selected one
 
-    private func drawDetail(_ canvas: inout Canvas, _ rect: Rect) {
-        canvas.line(rect.column, rect.row, width: rect.columns)
+    private func drawDetail(_ canvas: inout Canvas, _ place: Rect) {
+        let rect = canvas.panel(place, title: [Span(selectedCluster?.name ?? "Cluster", .title, .bold)])
         guard let cluster = selectedCluster else { return }
         var facts = [cluster.endpoints.joined(separator: ", ")]
         if let user = cluster.user { facts.append("user \(user)" + (cluster.asksPassword ? ", whose password is asked for" : "")) }
@@ -158,6 +157,6 @@ extension ClustersScreen {
         let lines = (text + (cluster.fault == nil ? [Span(facts.filter { !$0.isEmpty }.joined(separator: " · "), .dim)] : [])).flatMap { span in
             Format.wrapped(span.text, rect.columns).map { Span($0, span.style) }
         }
-        for (index, line) in lines.prefix(rect.rows - 1).enumerated() { canvas.spans([line], rect.column, rect.row + 1 + index, width: rect.columns) }
+        for (index, line) in lines.prefix(rect.rows).enumerated() { canvas.spans([line], rect.column, rect.row + index, width: rect.columns) }
     }
 }

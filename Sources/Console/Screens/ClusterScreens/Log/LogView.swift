@@ -5,11 +5,17 @@ import QuarterdeckWidgets
 extension LogScreen {
     func listPart(of panel: Panel, _ inside: Rect) -> Rect { parts(inside).lines }
 
-    /// The filters, the lines, and the whole text of the selected line.
-    func parts(_ inside: Rect) -> (chips: Rect, lines: Rect, detail: Rect) {
+    /// The filters and the lines.
+    func parts(_ inside: Rect) -> (chips: Rect, lines: Rect) {
         var lines = inside
-        let chips = lines.takeTop(1), detail = state.lines.isHeld && lines.rows >= 10 ? lines.takeBottom(4) : .empty
-        return (chips, lines, detail)
+        return (lines.takeTop(1), lines)
+    }
+
+    /// Below a frozen log is the whole text of the selected line.
+    func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
+        var list = body
+        if state.lines.isHeld, body.rows >= 13 { _ = list.takeBottom(5) }
+        return [(.log, list)]
     }
 
     /// The state of the cluster, and below it the newest error of any log.
@@ -41,11 +47,13 @@ extension LogScreen {
         if lines.cursor.isFiltered {
             hint = [Span(state.filter.showsAll ? "matches highlighted · " : "matches only · ", .faint), Span("m", .key, .bold), Span(" changes that · ", .faint), Span("n N", .key, .bold), Span(" older, newer", .faint)]
         }
-        let inside = drawList(&canvas, body, .log, title: [Span("Log", .title, .bold)], right: facts, keys: keys, hint: hint, table(lines.rows, body.content.columns))
+        var rest = body
+        let list = rest.takeTop(places(body)[0].rect.rows)
+        let inside = drawList(&canvas, list, .log, title: [Span("Log", .title, .bold)], right: facts, keys: keys, hint: hint, table(lines.rows, body.content.columns))
         let parts = parts(inside)
         drawMarks(&canvas, parts.lines)
         drawLogChips(&canvas, parts.chips)
-        drawLogDetail(&canvas, parts.detail)
+        drawLogDetail(&canvas, rest)
     }
 
     /// Warnings and errors have a mark in the margin.
@@ -138,12 +146,12 @@ extension LogScreen {
         return Table(lines, columns, empty: [[Span(empty, .faint)]])
     }
 
-    private func drawLogDetail(_ canvas: inout Canvas, _ rect: Rect) {
+    private func drawLogDetail(_ canvas: inout Canvas, _ place: Rect) {
+        let rect = canvas.panel(place, title: [Span("Selected line", .title, .bold)])
         guard !rect.isEmpty, let line = state.lines.selected else { return }
-        canvas.line(rect.column, rect.row, width: rect.columns)
         let lines = Format.wrapped(line.text, rect.columns)
-        for (index, text) in lines.prefix(rect.rows - 1).enumerated() {
-            canvas.text(index == rect.rows - 2 && lines.count > rect.rows - 1 ? text + " …" : text, rect.column, rect.row + 1 + index, width: rect.columns, .ink(.text))
+        for (index, text) in lines.prefix(rect.rows).enumerated() {
+            canvas.text(index == rect.rows - 1 && lines.count > rect.rows ? text + " …" : text, rect.column, rect.row + index, width: rect.columns, .ink(.text))
         }
     }
 }

@@ -50,10 +50,10 @@ extension MembersScreen {
         } else if !list.isEmpty {
             title = Span(Format.plural(Int64(list.count), "problem"), list[0].slot == .ok ? .title : list[0].slot, .bold)
             if list.allSatisfy({ $0.severity == .note }) { title = Span(list.count == 1 ? "1 remark" : "\(list.count) remarks", .title, .bold) }
-            if list.count > 1 { keys += [Span("↑↓", .key, .bold), Span(" choose  ", .dim)] }
+            if list.count > 1 { keys += [Span("↑↓", .key, .bold), Span(" choose", .dim)] }
             if let text = selectedProblem.flatMap(repairKey(for:)) {
                 let enter = [Span("↵", .key, .bold), Span(" \(text)", .dim)]
-                keys += isFocused ? enter : .steps(KeyPress(.tab), then: enter)
+                keys += (keys.isEmpty ? [] : [Span("  ")]) + (isFocused ? enter : .steps(KeyPress(.tab), then: enter))
             }
         } else if showsClaims {
             keys = [Span("c", .key, .bold), Span(" evidence  ", .dim)]
@@ -62,7 +62,7 @@ extension MembersScreen {
         let inside = canvas.panel(rect, isFocused: isFocused, title: [title], right: facts, keys: keys)
         guard !inside.isEmpty else { return }
         let lines = benchLines(width: inside.columns), here = benchFocus(lines)
-        let first = max(0, min(here - inside.rows / 2, lines.count - inside.rows)), margin = Rect.marginColumns
+        let first = max(0, min(here - inside.rows / 2, lines.count - inside.rows)), margin = Rect.marginColumns - markIndent
         for (index, line) in lines.dropFirst(first).prefix(inside.rows).enumerated() {
             let row = inside.row + index, room = inside.columns - (line.right.isEmpty ? 0 : line.right.cellWidth + 2)
             if let problem = line.problem {
@@ -83,8 +83,12 @@ extension MembersScreen {
         return (lines.firstIndex(where: \.isSelected) ?? 0) + 2
     }
 
-    /// - Parameter width: without the margin.
-    func benchLines(width: Int) -> [BenchLine] {
+    /// Most rows have a mark, so the marks are inside of the frame.
+    private var markIndent: Int { isSmall ? 0 : Rect.marginColumns }
+
+    /// - Parameter columns: those of the panel's content.
+    func benchLines(width columns: Int) -> [BenchLine] {
+        let width = columns - markIndent
         if let procedure = state.procedure { return lines(of: procedure, width: width + Rect.marginColumns).map { BenchLine($0) } }
         if let deployment = state.deployment { return lines(of: deployment, width: width + Rect.marginColumns).map { BenchLine($0) } }
         let list = problems, quoted = quotedProblem, isAiry = SizeClass(bodyRect) != .small

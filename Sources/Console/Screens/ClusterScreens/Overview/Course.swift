@@ -22,8 +22,8 @@ extension OverviewScreen {
 
     /// Calls in fewer seconds than this do not make a curve.
     private static let trafficSeconds = 3
-    /// The width of a scale, such as `0–500k`, with a blank after it.
-    private static let scaleWidth = 7
+    /// The width of a scale, such as `0.3–10k`, with a blank on each side.
+    private static let scaleWidth = 9
 
     var curves: [Curve] {
         let writes = Curve(
@@ -142,11 +142,12 @@ extension OverviewScreen {
 
         // The last curves get the rows that are left over.
         let room = inside.endRow - row, height = room / curves.count, more = room % curves.count
-        let tops = tops(of: curves, axis)
+        // All times have the same scale, so that they can be compared.
+        let scale = LogScale(covering: [300] + curves.filter(\.isTime).flatMap { values(of: $0, axis) }.compactMap(\.self).map { max(300, $0) })
         for (index, curve) in curves.enumerated() where height > 0 {
             let rows = height + (index >= curves.count - more ? 1 : 0)
             let place = Rect(column: inside.column, row: row, columns: inside.columns, rows: rows)
-            drawCurve(&canvas, curve, axis, top: tops[index], place)
+            drawCurve(&canvas, curve, axis, scale, place)
             row += rows
         }
         drawCourseLabels(&canvas, axis, inside.endRow, seconds)
@@ -160,28 +161,34 @@ extension OverviewScreen {
         return isUnchanged && world.leader?.id == leader ? world.leader?.term : nil
     }
 
-    /// The upper end of each curve's scale. All times have the same one, so that they can be compared.
-    private func tops(of curves: [Curve], _ axis: TimeAxis) -> [Int] {
-        let own = curves.map { curve in
-            // The value of one second counts once, however many columns it has.
-            let step = max(.seconds(1), axis.perColumn)
-            let starts = sequence(first: axis.start) { $0.later(by: step) }.prefix { $0 < axis.end }
-            let values: [Int?] = starts.map { curve.value($0, $0.later(by: step)) }
-            return ChartScale.top(of: values, atLeast: curve.isTime ? ChartScale.calmMicroseconds : 10)
-        }
-        let time = zip(curves, own).filter(\.0.isTime).map(\.1).max() ?? 0
-        return zip(curves, own).map { $0.isTime ? time : $1 }
+    /// The value of one second counts once, however many columns it has.
+    private func values(of curve: Curve, _ axis: TimeAxis) -> [Int?] {
+        let step = max(.seconds(1), axis.perColumn)
+        let starts = sequence(first: axis.start) { $0.later(by: step) }.prefix { $0 < axis.end }
+        return starts.map { curve.value($0, $0.later(by: step)) }
     }
 
-    private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, top: Int, _ rect: Rect) {
+    private func drawCurve(_ canvas: inout Canvas, _ curve: Curve, _ axis: TimeAxis, _ scale: LogScale, _ rect: Rect) {
         canvas.text(curve.title, rect.column, rect.row, .ink(.text))
-        let end = Format.short(curve.isTime ? top / 1_000 : top).replacing(".0", with: "")
-        canvas.textRight(rect.rows > 1 ? end : "0–" + end, endingAt: axis.column - 1, rect.row, .ink(.faint))
-        if rect.rows > 1 { canvas.textRight("0", endingAt: axis.column - 1, rect.endRow - 1, .ink(.faint)) }
-        canvas.curve(
-            axis, rect, maximum: top, until: now,
-            slot: { curve.isTime ? Self.slot(ofMicroseconds: $0) : .series1 },
-            peak: { "peak " + curve.text($0) }, value: curve.value)
+        func number(_ value: Int) -> String { Format.short(value).replacing(".0", with: "") }
+        func time(_ value: Int) -> String { value < 1_000 ? "0.\(value / 100)" : number(value / 1_000) }
+        var labels: [(level: Int, text: String)]
+        if curve.isTime {
+            let eighths = rect.rows * 8
+            canvas.curve(
+                axis, rect, maximum: eighths, until: now, color: Color.ofCall,
+                height: { scale.level(of: $0, in: eighths) + 1 }, value: curve.value)
+            labels = scale.labels(in: rect.rows).map { ($0.level, time($0.time)) }
+            if rect.rows <= 2 { labels = [(0, time(scale.low)), (1, time(scale.high))] }
+        } else {
+            let top = ChartScale.top(of: values(of: curve, axis), atLeast: 10)
+            canvas.curve(axis, rect, maximum: top, until: now, peak: { "peak " + curve.text($0) }, value: curve.value)
+            labels = [(0, "0"), (rect.rows - 1, number(top))]
+        }
+        if rect.rows == 1 { labels = [(0, labels.map(\.text).joined(separator: "–"))] }
+        for label in labels {
+            canvas.textRight(label.text, endingAt: axis.column - 1, rect.endRow - 1 - label.level, .ink(.faint))
+        }
         // The last second is known when it is over.
         if let last = curve.value(now.earlier(by: .milliseconds(1_500)), now) {
             canvas.textRight(curve.text(last), endingAt: rect.endColumn, rect.endRow - 1, .ink(.title, .bold))
@@ -190,23 +197,16 @@ extension OverviewScreen {
         }
     }
 
-    /// A user of a program notices a tenth of a second, and many clients time out after one.
-    private static func slot(ofMicroseconds time: Int) -> Slot {
-        time < 100_000 ? .series1 : time < 1_000_000 ? .warn : .bad
-    }
-
     private func drawCourseLabels(_ canvas: inout Canvas, _ axis: TimeAxis, _ row: Int, _ seconds: Int) {
         func age(_ part: Int) -> String { "-" + Format.period(seconds: seconds * part / 4) }
-        var labels: [(column: Int, text: [Span])] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
+        var labels: [AxisLabel] = [(axis.endColumn - 3, [Span("now", .faint)]), (axis.column, [Span(age(4), .faint)])]
         for election in elections.listed where election.cause != .firstLeader {
             guard let column = axis.column(of: election.lostAt) else { continue }
-            let arrow = Span("↑", .warn), text = Self.label(of: election)
-            let hasRoom = column + text.cellWidth + 7 <= axis.endColumn
-            labels.append(hasRoom ? (column, [arrow, Span(" \(text)", .dim)]) : (column - text.cellWidth - 1, [Span("\(text) ", .dim), arrow]))
-            labels.append((column, [arrow]))
+            labels += .event([Self.label(of: election)], .warn, at: column, before: axis.endColumn - 5)
+            labels.append((column, [Span("↑", .warn, .bold)]))
         }
         for part in [2, 3, 1] where seconds * part % (seconds < 120 ? 4 : 240) == 0 { labels.append((axis.column + axis.columns * (4 - part) / 4, [Span(age(part), .faint)])) }
-        canvas.labels(axis, row, labels)
+        canvas.labels(axis.cells, row, labels)
     }
 
     /// With the same figure as the headline.

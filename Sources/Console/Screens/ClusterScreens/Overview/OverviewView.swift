@@ -39,7 +39,6 @@ extension OverviewScreen {
 
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
-        if !isSmall { canvas.framedBelowColumns = .max }
         for (panel, rect) in canvas.buttons == nil ? [] : places(body) {
             if let view = panel.view { canvas.button(rect, .open(view)) }
         }

@@ -6,7 +6,6 @@ import QuarterdeckWidgets
 
 extension ElectionsScreen {
     func draw(_ canvas: inout Canvas, _ body: Rect) {
-        if !isSmall { canvas.framedBelowColumns = .max }
         for (panel, rect) in places(body) {
             switch panel {
             case .nodes: drawNodes(&canvas, rect)

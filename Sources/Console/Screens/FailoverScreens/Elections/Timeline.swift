@@ -161,7 +161,7 @@ extension ElectionsScreen {
             if let column = axis.column(of: at) { labels.append((column, [Span(at == origin ? centre?.beginning ?? "" : text(at), .faint)])) }
             at = at.later(by: distance)
         }
-        canvas.labels(axis, row, labels.filter { label in taken.map { !(label.column - 1..<label.column + label.text.cellWidth + 1).overlaps($0) } ?? true })
+        canvas.labels(axis.cells, row, labels.filter { label in taken.map { !(label.column - 1..<label.column + label.text.cellWidth + 1).overlaps($0) } ?? true })
     }
 
     /// The chosen step, with its time. The time is to the left of it where there is no room to its right.
@@ -215,7 +215,7 @@ extension ElectionsScreen {
             guard let columns = axis.columns(from: change.at, to: next) else { continue }
             labels.append((columns.lowerBound, [Span("\(change.term)", change.at >= axis.start ? .leader : .dim)]))
         }
-        canvas.labels(axis, row, labels.reversed())
+        canvas.labels(axis.cells, row, labels.reversed())
     }
 
     // MARK: Clients

@@ -8,15 +8,10 @@ import QuarterdeckWidgets
 /// What only the Latency screen does.
 enum LatencyVerb: ScreenVerb {
     case source, widerWindow, narrowerWindow, previousNode, nextNode
-    case baseline, clearBaseline, exportCSV
+    case exportCSV
 }
 
 extension LatencyScreen {
-    func hint(of verb: Verb) -> String? {
-        // A small window refuses `+`.
-        verb == (isSmall ? .open : .enlarge) && panel == .heat && !isEnlarged ? "all figures" : nil
-    }
-
     mutating func perform(_ verb: Verb) {
         switch verb {
         case .own(let own): if let verb = own.verb as? LatencyVerb { perform(verb) }
@@ -58,11 +53,6 @@ extension LatencyScreen {
         case .narrowerWindow: state.choices.window = max(0, state.choices.window - 1)
         case .nextNode: chooseNode(1)
         case .previousNode: chooseNode(-1)
-        case .baseline:
-            guard let diagnosis = state.diagnosis, let mean = diagnosis.meanNow else { return }
-            state.choices.baseline = diagnosis.now
-            say("baseline marked: \(LatencyText.time(mean)) on average")
-        case .clearBaseline: state.choices.baseline = nil
         case .exportCSV:
             let hint = "CSV of the last hour, five seconds a line; an existing file is not overwritten"
             overlay = Form(file: "~/latency-\(clockDigits).csv", title: "Export metrics", hint: hint) { model, path in

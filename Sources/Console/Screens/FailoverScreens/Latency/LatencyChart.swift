@@ -3,64 +3,63 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The chart of whole calls over time: their mean, or a heat map where there are many.
+/// The chart of whole calls over time: a heat map on a logarithmic scale, with the present p99 and p50.
 extension LatencyScreen {
     /// The columns left of the axis, for the scale.
-    static let labelWidth = 8
-    /// The columns right of it, for the present mean. At 80 columns this leaves one column a second.
-    private static let valueWidth = 8
+    private static let labelWidth = 7
+    /// The columns right of it, for the percentiles.
+    private static let valueWidth = 13
     /// A narrower axis is not drawn.
-    static let leastCells = 12
+    private static let leastCells = 12
 
-    /// The enlarged chart has the percentiles and all suspects.
-    var showsAllFigures: Bool { isEnlarged && panel == .heat }
-
-    /// The chart always has the width of the body.
+    /// The chart always has the width of the body. In its first minute it shows less, so that the calls fill it.
     var axis: SecondsAxis {
         let inside = bodyRect.content
-        let start = inside.column + Self.labelWidth
-        let end = max(start, inside.endColumn - (showsAllFigures ? figuresWidth(in: inside) : Self.valueWidth))
-        return SecondsAxis(
-            cells: start..<end, window: LatencyState.windows[state.choices.window], newest: Second(now).previous)
-    }
-
-    func chartLayout(_ rect: Rect) -> ChartLayout {
-        let diagnosis = state.diagnosis
-        // The causes of a slowdown have a row each, and the unexplained rest has one.
-        let parts = diagnosis.flatMap { $0.isSlower ? $0.causes.count + 1 : nil } ?? .max
-        return ChartLayout(rect, suspects: showsAllFigures ? diagnosis?.suspects.count ?? 0 : nil, parts: parts)
+        let cells =
+            inside.column + Self.labelWidth..<max(inside.column + Self.labelWidth, inside.endColumn - Self.valueWidth)
+        let seconds: Int64? = [15, 30].first { state.choices.window == 0 && $0 > rates.perSecond.count + 3 }
+        let early: TimeSpan? = seconds.map { .seconds($0) }
+        let window = early ?? LatencyState.windows[state.choices.window]
+        return SecondsAxis(cells: cells, window: window, newest: Second(now).previous)
     }
 
     func drawChart(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty, let diagnosis = state.diagnosis else { return }
-        let (layout, axis, plot) = (chartLayout(rect), axis, state.plot)
-        let legend = plot.isEmpty ? "" : plot.heatMap == nil ? "mean" : "denser: more calls"
-        let right = showsAllFigures ? figureTitles : legend
-        let title = title(diagnosis, width: rect.content.columns - (showsAllFigures ? right.cellWidth : 0) - 4)
-        let inside = canvas.panel(
-            rect, isFocused: panel == .heat, title: title, right: right.isEmpty ? [] : [Span(right, .faint)])
-        if plot.isEmpty {
-            drawLines(emptyLines(diagnosis), &canvas, showsAllFigures ? layout.plot : inside)
-            guard showsAllFigures else { return }
+        let (axis, plot) = (axis, state.plot)
+        let title = title(diagnosis, width: rect.content.columns - 4)
+        let hasFailures = plot.columns.contains(where: \.hasFailures)
+        var facts = hasFailures ? [Span("✕", .bad, .bold), Span(" failed", .dim), Span("  ")] : []
+        facts += [Span("█ most calls  ░ few", .dim), Span(" · \(timer(diagnosis))", .faint)]
+        if enlargedPanel != nil, showsWorkload {
+            facts = workloadLine(width: rect.columns - title.cellWidth - 8)
         }
-        if showsAllFigures {
-            drawFigures(&canvas, layout, diagnosis, axis)
-        } else {
-            drawMean(&canvas, layout.plot, diagnosis)
-            drawParts(&canvas, layout, diagnosis)
-        }
+        let inside = canvas.panel(rect, isFocused: panel == .heat, title: title, right: plot.isEmpty ? [] : facts)
+        guard !plot.isEmpty else { return drawLines(emptyLines(diagnosis), &canvas, inside) }
+        let area = plotArea(rect)
+        drawPercentiles(&canvas, area)
         guard axis.cells.count >= Self.leastCells else { return }
-        if !plot.isEmpty { addCursorButtons(&canvas, inside, axis) }
-        if let heatMap = plot.heatMap {
-            draw(heatMap, &canvas, layout.plot, axis)
-        } else if !plot.isEmpty {
-            drawColumns(&canvas, layout.plot, diagnosis, axis)
-        }
-        drawEvents(&canvas, layout.events, axis)
+        addCursorButtons(&canvas, inside, axis)
+        drawHeat(&canvas, area, axis)
+        canvas.labels(inside.column..<inside.endColumn, area.endRow, axisLabels(axis, end: inside.endColumn))
         guard let column = state.cursor.flatMap({ axis.column(of: Second($0)) }) else { return }
-        let rows = (showsAllFigures ? layout.parts : layout.events).endRow - inside.row
         canvas.background(
-            Rect(column: axis.cell(of: column), row: inside.row, columns: axis.width, rows: rows), .select)
+            Rect(column: axis.cell(of: column), row: area.row, columns: axis.width, rows: area.rows), .select)
+    }
+
+    /// The rows of the heat map. The time axis is in the frame, or else in the last row.
+    func plotArea(_ panel: Rect) -> Rect {
+        var area = panel.content
+        if isSmall { _ = area.takeBottom(1) }
+        return area
+    }
+
+    private func timer(_ diagnosis: LatencyDiagnosis) -> String {
+        switch (diagnosis.scope.subject, diagnosis.source) {
+        case (.ownReads, _): "timed by this console"
+        case (.calls, .workload): "timed by the workload"
+        case (.calls, .store): "only the store's part"
+        default: "timed by the \(cluster.kind == .playground ? "nodes" : "members")"
+        }
     }
 
     /// A click puts the cursor on a column, and a second one removes it.
@@ -100,57 +99,44 @@ extension LatencyScreen {
         return [head + shown.map(tab) + filter, head + own].first { $0.cellWidth <= width } ?? own
     }
 
-    private func drawColumns(_ canvas: inout Canvas, _ rect: Rect, _ diagnosis: LatencyDiagnosis, _ axis: SecondsAxis) {
-        guard rect.rows > 1 else { return }
-        let top = state.plot.top
-        let end = rect.column + Self.labelWidth - 1
-        canvas.textRight(LatencyBands.label(top), endingAt: end, rect.row, .ink(.faint))
-        canvas.textRight("0", endingAt: end, rect.endRow - 1, .ink(.faint))
-        let slow = isHarmful(diagnosis) ? diagnosis.slowdown?.seconds : nil
-        for case (let column, let mean?) in state.plot.means.prefix(axis.count).enumerated() {
-            let second = axis.second(of: column)
-            let isSlow = slow?.overlaps(second..<second.later(by: axis.step)) ?? false
-            let place = Rect(column: axis.cell(of: column), row: rect.row, columns: axis.width, rows: rect.rows)
-            canvas.column(mean, of: top, place, .ink(isSlow ? .warn : .series1))
+    private func drawHeat(_ canvas: inout Canvas, _ rect: Rect, _ axis: SecondsAxis) {
+        let plot = state.plot
+        for label in plot.scale.labels(in: rect.rows) {
+            let end = rect.column + Self.labelWidth - 1
+            let row = rect.endRow - 1 - label.level
+            canvas.textRight(LogScale.text(of: label.time), endingAt: end, row, .ink(.faint))
+            // Guides help only where there are rows between them.
+            guard rect.rows > 8 else { continue }
+            let guide = Rect(column: axis.cells.lowerBound, row: row, columns: axis.cells.count, rows: 1)
+            canvas.fill(guide, "┄", .ink(.border))
         }
-    }
-
-    /// The present mean, right of the chart and at its height.
-    private func drawMean(_ canvas: inout Canvas, _ rect: Rect, _ diagnosis: LatencyDiagnosis) {
-        guard !rect.isEmpty, let time = diagnosis.meanNow else { return }
-        let mean = time.chartValue
-        let band = state.plot.heatMap.map { map in map.edges.firstIndex { $0 >= mean } ?? map.edges.count - 1 }
-        let level = (band ?? min(mean, state.plot.top) * rect.rows / state.plot.top).clamped(to: 0...rect.rows - 1)
-        let text = mean < 999_500 ? LatencyText.time(time) : LatencyBands.label(mean)
-        canvas.textRight(
-            text, endingAt: rect.endColumn, rect.endRow - 1 - level, .ink(isHarmful(diagnosis) ? .warn : .title, .bold))
-    }
-
-    private func draw(_ heatMap: LatencyPlot.HeatMap, _ canvas: inout Canvas, _ rect: Rect, _ axis: SecondsAxis) {
-        let most = heatMap.counts.compactMap { $0.max() }.max() ?? 1
-        for (index, edge) in heatMap.edges.prefix(rect.rows).enumerated() {
-            let row = rect.endRow - 1 - index
-            canvas.textRight(LatencyBands.label(edge), endingAt: rect.column + Self.labelWidth - 1, row, .ink(.faint))
-            for (column, counts) in heatMap.counts.prefix(axis.count).enumerated()
-            where index < counts.count && counts[index] > 0 {
-                let (shade, level) = Self.shade(counts[index], of: most)
-                let ink: Color =
-                    edge > 130_000 ? .gradient(.latency, 55 + level * 45 / 100) : .gradient(.heat, 25 + level * 3 / 4)
-                let cells = Rect(column: axis.cell(of: column), row: row, columns: axis.width, rows: 1)
-                canvas.fill(cells, shade, Style(foreground: ink))
+        for (index, column) in plot.columns.prefix(axis.count).enumerated() {
+            let most = column.shares.max() ?? 1
+            for (level, share) in column.shares.prefix(rect.rows).enumerated() where share > 0 {
+                // One slow call among thousands still has its shade.
+                let shade = [0.05, 0.3, 0.7].count { share / most >= $0 }
+                let ink = Color.ofCall(column.longest[level]) ?? .gradient(.heat, [55, 60, 65, 70][shade])
+                let cells = Rect(
+                    column: axis.cell(of: index), row: rect.endRow - 1 - level, columns: axis.width, rows: 1)
+                canvas.fill(cells, Self.shades[shade], Style(foreground: ink))
             }
+            if column.hasFailures { canvas.glyph("✕", axis.cell(of: index), rect.row, .ink(.bad, .bold)) }
         }
     }
 
-    /// Four shades on a logarithmic scale, so that one slow call shows beside thousands of quick ones.
-    private static func shade(_ count: Int, of most: Int) -> (Unicode.Scalar, percent: Int) {
-        // From the bits, so that the result is the same on every machine.
-        func log(_ value: Int) -> Int {
-            let power = Int.bitWidth - 1 - value.leadingZeroBitCount
-            return power * 16 + (value << 4) >> power - 16
+    private static let shades: [Unicode.Scalar] = ["░", "▒", "▓", "█"]
+
+    /// Each stands right of the chart, at its height.
+    private func drawPercentiles(_ canvas: inout Canvas, _ rect: Rect) {
+        guard rect.rows >= 2, let sum = state.sum, let tail = sum.percentile(0.99), let median = sum.percentile(0.5)
+        else { return }
+        let upper = max(1, state.plot.scale.level(of: tail.chartValue, in: rect.rows))
+        let lower = min(upper - 1, state.plot.scale.level(of: median.chartValue, in: rect.rows))
+        for (name, time, level) in [("p99", tail, upper), ("p50", median, lower)] {
+            let (figure, row) = (Self.time(time, sum), rect.endRow - 1 - level)
+            canvas.text(name, rect.endColumn - Self.valueWidth + 1, row, .ink(.dim))
+            canvas.textRight(figure.text, endingAt: rect.endColumn, row, figure.style.with(.bold))
         }
-        let level = most <= 1 ? 100 : min(100, log(count) * 100 / max(1, log(most)))
-        return (level < 35 ? "░" : level < 62 ? "▒" : level < 88 ? "▓" : "█", level)
     }
 
     /// The text of a chart without figures.
@@ -178,8 +164,10 @@ extension LatencyScreen {
     /// A dash for nil. A figure of a server's buckets is an upper bound.
     static func time(_ time: TimeSpan?, _ slot: LatencySeries.Slot? = nil) -> Span {
         guard let time else { return Span("—", .faint) }
-        let text = time >= .seconds(10) ? "\(Format.short(time.count(of: .seconds(1)))) s" : LatencyText.time(time)
-        return Span((slot?.histogram.isRough == true ? "≤" : "") + text, Style.latency(time.chartValue))
+        let isBound = slot?.histogram.isRough == true
+        let isLong = time >= .seconds(isBound ? 1 : 10)
+        let seconds = isBound ? FaultText.number(time.seconds) : Format.short(time.count(of: .seconds(1)))
+        return Span((isBound ? "≤" : "") + (isLong ? "\(seconds) s" : LatencyText.time(time)), .ofCall(time.chartValue))
     }
 
     static func time(_ slot: LatencySeries.Slot?, _ share: Double) -> Span { time(slot?.percentile(share), slot) }

@@ -1,69 +1,91 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The time axis of the chart, with marks for faults, elections and compactions.
+/// The time axis of the chart, which names faults, elections and compactions.
 extension LatencyScreen {
     private struct Mark {
         var at: Moment
-        var glyph: Unicode.Scalar
         var slot: Slot
-        var label: String
+        /// From the longest to the shortest.
+        var texts: [String]
     }
 
     /// Those that explain most come first, and among these the newest.
     private func marks(since start: Moment) -> [Mark] {
         var marks: [Mark] = []
+        let faults = latency.faults.reversed()
+        for span in faults {
+            // One phrase can start a fault on each node.
+            let all = faults.filter { $0.fault.since.since(span.fault.since).magnitude < .seconds(1) }
+            guard all.last == span else { continue }
+            marks.append(Mark(at: span.fault.since, slot: .warn, texts: texts(of: all.reversed().map(\.fault.fault))))
+        }
         for event in events.reversed() where event.at >= start {
             switch event.kind {
             case .elected(let leader, .some, _, _, _, _):
-                let wait = event.outage.map { " after \($0.shortText)" } ?? ""
-                marks.append(Mark(at: event.at, glyph: "↑", slot: .leader, label: "♛ \(leader)\(wait)"))
+                let wait = event.outage.map { ["\(leader) elected after \($0.shortText)"] } ?? []
+                marks.append(Mark(at: event.at, slot: .leader, texts: wait + ["\(leader) elected"]))
             case .memberDown(let member, _, _, _):
-                marks.append(Mark(at: event.at, glyph: "✕", slot: .down, label: "\(member) down"))
+                let isFault = faults.contains { event.at.since($0.fault.since).magnitude < .seconds(3) }
+                if !isFault { marks.append(Mark(at: event.at, slot: .down, texts: ["\(member) down"])) }
             default: break
             }
         }
-        let faults = latency.faults.reversed()
-        marks += faults.map { span in
-            // One phrase can start a fault on each node, and the axis has room for one label.
-            let others = faults.count { $0.fault.since.since(span.fault.since).magnitude < .seconds(1) } - 1
-            let label = faultLine(span.fault.fault) + (others > 0 ? " and \(others) more" : "")
-            return Mark(at: span.fault.since, glyph: "▲", slot: .warn, label: label)
+        if let diagnosis = state.diagnosis, diagnosis.isSlower, let since = diagnosis.slowdown?.seconds.lowerBound {
+            let clock = Format.clock(since.start, zone: timeZone)
+            let isNamed = marks.contains { $0.at.since(since.start).magnitude <= .seconds(3) }
+            if !isNamed { marks.append(Mark(at: since.start, slot: .warn, texts: ["slower from \(clock)", "slower"])) }
         }
-        marks += latency.compactions.reversed().map { Mark(at: $0, glyph: "◆", slot: .dim, label: "compaction") }
-        return marks + faults.compactMap(\.until).map { Mark(at: $0, glyph: "▽", slot: .ok, label: "healed") }
+        marks += faults.compactMap(\.until).map { Mark(at: $0, slot: .ok, texts: ["healed"]) }
+        marks += latency.compactions.reversed().map { Mark(at: $0, slot: .dim, texts: ["compaction"]) }
+        return marks.filter { $0.at >= start }
     }
 
-    /// Every mark has its glyph. Labels and times go where there is room.
-    func drawEvents(_ canvas: inout Canvas, _ rect: Rect, _ axis: SecondsAxis) {
-        guard !rect.isEmpty else { return }
-        var isFree = (0..<axis.cells.upperBound + Self.labelWidth).map { $0 >= rect.column }
-        func put(_ text: String, at starts: [Int], _ style: Style) {
-            let places = starts.map { $0..<$0 + text.cellWidth }
-            let free = places.first {
-                $0.lowerBound >= 0 && $0.upperBound <= isFree.count && !isFree[$0].contains(false)
+    private func texts(of faults: [Fault]) -> [String] {
+        let first = faultLine(faults[0])
+        let disks = faults.compactMap { if case .disk(_, let disk) = $0 { disk } else { nil } }
+        if disks.count > 1, disks.count == faults.count, disks.allSatisfy({ $0 == disks[0] }) {
+            return ["\(disks.count) disks: \(FaultText.text(disks[0]))", FaultText.text(disks[0]), "fault"]
+        }
+        return (faults.count > 1 ? ["\(first) and \(faults.count - 1) more"] : []) + [first, "fault"]
+    }
+
+    /// The labels in the order of their importance. Events that are too near for a label each share one.
+    func axisLabels(_ axis: SecondsAxis, end: Int) -> [AxisLabel] {
+        var groups: [(cell: Int, mark: Mark)] = []
+        for mark in marks(since: axis.start(of: 0)) {
+            guard let column = axis.column(of: min(Second(mark.at), Second(now).previous)) else { continue }
+            let cell = axis.cell(of: column)
+            guard let near = groups.firstIndex(where: { abs($0.cell - cell) <= 2 }) else {
+                groups.append((cell, mark))
+                continue
             }
-            guard let free else { return }
-            canvas.text(text, free.lowerBound, rect.row, style)
-            for cell in free { isFree[cell] = false }
+            let (texts, text) = (groups[near].mark.texts, mark.texts[mark.texts.count - 1])
+            guard !texts[0].contains(text) else { continue }
+            let isLater = mark.at >= groups[near].mark.at
+            groups[near].mark.texts = [isLater ? "\(texts[0]), \(text)" : "\(text), \(texts[0])"] + texts
         }
-        let placed = marks(since: axis.start(of: 0)).compactMap { mark in
-            axis.column(of: min(Second(mark.at), Second(now).previous)).map { (mark, axis.cell(of: $0)) }
-        }
-        for (mark, cell) in placed { put(String(mark.glyph), at: [cell], .ink(mark.slot, .bold)) }
-        let age = "-\(Format.age(axis.seconds.length)) "
-        put(age, at: [axis.cells.lowerBound, axis.cells.lowerBound - age.cellWidth], .ink(.faint))
-        for (index, (mark, cell)) in placed.enumerated() {
-            // Several faults may be healed at once.
-            if placed[..<index].contains(where: { $0.0.label == mark.label && abs($0.1 - cell) <= 1 }) { continue }
-            put(" \(mark.label) ", at: [cell + 1, cell - mark.label.cellWidth - 2], .ink(.dim))
-        }
+        var labels: [AxisLabel] = []
         if let cursor = state.cursor, let column = axis.column(of: Second(cursor)) {
-            let clock = Format.clock(cursor, zone: timeZone)
-            put(" \(clock) ", at: [axis.cell(of: column) - 5, axis.cell(of: column) - 10], .ink(.faint))
+            labels += .event([Format.clock(cursor, zone: timeZone)], .accent, at: axis.cell(of: column), before: end)
         }
-        put(" now", at: [axis.cells.upperBound - 4, axis.cells.upperBound], .ink(.faint))
+        for (cell, mark) in groups {
+            // A label leaves the arrows of the others free.
+            let others = groups.map(\.cell).filter { $0 != cell }
+            let own = [AxisLabel].event(mark.texts, mark.slot, at: cell, before: end)
+            let apart = own.filter { label in
+                !others.contains { (label.column - 2..<label.column + label.text.cellWidth + 2).contains($0) }
+            }
+            labels += apart + own
+        }
+        labels.append((axis.cells.upperBound - 3, [Span("now", .faint)]))
+        return labels
+            + [0, axis.count / 2].map { column in
+                let age = axis.seconds.upperBound.since(axis.second(of: column))
+                return (axis.cell(of: column), [Span("-" + Format.age(age), .faint)])
+            }
     }
 }

@@ -3,74 +3,60 @@ import QuarterdeckWidgets
 
 /// The panels of the Latency screen. An empty rectangle has no place.
 struct LatencyLayout: Hashable {
-    /// The chart of whole calls, and below it the parts.
     var chart = Rect.empty
-    var callers = Rect.empty
-    /// The slowest calls, and beside them the way of the selected one.
-    var slow = Rect.empty
+    /// The parts of a call, and beside them the nodes.
+    var parts = Rect.empty
     var members = Rect.empty
-    /// One row.
-    var workload = Rect.empty
+    var callers = Rect.empty
+    var slow = Rect.empty
+    /// The way of the selected slow call. Except on large screens, it takes the place of the nodes.
+    var way = Rect.empty
     /// Except on large screens, the two lists share one place.
     var tabs: PanelTabs?
 
+    /// A call has at most so many parts that matter.
+    private static let partRows = 4
+
     /// - Parameters:
     ///   - isEnlarged: the focused panel fills the body.
-    ///   - rows: those of the programs or the nodes, whichever are more, and those of the slowest calls.
-    init(body: Rect, focus: Panel, isEnlarged: Bool, hasWorkload: Bool, rows: (upper: Int, slow: Int) = (0, 0)) {
+    ///   - rows: those of the three lists.
+    ///   - hasWay: a slow call is selected.
+    ///   - hasWorkload: a list has a row for it.
+    init(
+        body: Rect, focus: Panel, isEnlarged: Bool, rows: (members: Int, callers: Int, slow: Int), hasWay: Bool,
+        hasWorkload: Bool
+    ) {
         var rest = body
-        // Above the row for the last action, which is also the blank row of the lowest panels.
-        if hasWorkload { workload = Rect(column: body.column, row: body.endRow - 2, columns: body.columns, rows: 1) }
-        rest.rows -= hasWorkload ? 1 : 0
         if isEnlarged {
             switch focus {
             case .callers: callers = rest
-            case .slow: slow = rest
+            case .slow:
+                if hasWay, rest.columns >= 80 { way = rest.takeRight(max(40, rest.columns * 45 / 100)) }
+                slow = rest
+            case .parts: parts = rest
+            case .members: members = rest
             default: chart = rest
             }
             return
         }
-        chart = rest.takeTop(min(24, max(12, body.rows * 57 / 100)))
-        if SizeClass(body) == .large {
-            callers = rest.takeTop(rest.rows / 2, wanted: max(3, rows.upper) + 3, below: rows.slow + 4)
-            members = callers.takeRight(body.columns * 42 / 100)
-            slow = rest
+        let size = SizeClass(body)
+        let (least, most) = size == .small ? (Self.partRows, 6) : (Self.partRows + 1, 10)
+        let middle = (rows.members + 1).clamped(to: least...most) + 2
+        // The lists keep their rows when the headline's second line comes.
+        let lowest = max(4, (body.endRow - ScreenLayout.lowestBodyRow - middle) * (size == .large ? 50 : 40) / 100)
+        var lists = rest.takeBottom(lowest + (hasWorkload ? 1 : 0))
+        parts = rest.takeBottom(middle)
+        members = parts.takeRight(body.columns / 2)
+        chart = rest
+        if size == .large {
+            callers = lists.takeTop(
+                lists.rows / 2, wanted: max(3, rows.callers) + (hasWorkload ? 4 : 3), below: max(7, rows.slow + 3))
+            if hasWay { way = lists.takeRight(body.columns * 45 / 100) }
+            slow = lists
         } else {
-            let tabs = PanelTabs([.init(.callers, "Programs"), .init(.slow, "Slowest calls")], in: rest, focus: focus)
+            let tabs = PanelTabs([.init(.callers, "Programs"), .init(.slow, "Slowest calls")], in: lists, focus: focus)
             (callers, slow, self.tabs) = (tabs.place(of: .callers), tabs.place(of: .slow), tabs)
+            if hasWay, focus == .slow { swap(&way, &members) }
         }
-    }
-}
-
-/// The rows inside the chart's panel.
-struct ChartLayout: Hashable {
-    var plot = Rect.empty
-    /// The time axis, with its events.
-    var events = Rect.empty
-    var partsTitle = Rect.empty
-    var parts = Rect.empty
-    var source = Rect.empty
-
-    /// - Parameters:
-    ///   - suspects: their number, if all figures are shown. They come first where rows are few.
-    ///   - count: the parts that there are to show.
-    init(_ panel: Rect, suspects: Int?, parts count: Int) {
-        var rest = panel.content
-        if let suspects {
-            let spare = rest.rows - suspects
-            source = spare >= 2 ? rest.takeBottom(1) : .empty
-            plot = spare >= 5 ? rest.takeTop(spare - 2) : .empty
-            events = spare >= 1 ? rest.takeTop(1) : .empty
-            parts = rest
-            return
-        }
-        let isRoomy = rest.rows >= 10
-        parts = rest.takeBottom(min(rest.rows >= 14 ? 4 : 3, (rest.rows - 1) / 2, max(3, count)))
-        if isRoomy {
-            partsTitle = rest.takeBottom(1)
-            _ = rest.takeBottom(1)
-        }
-        events = rest.takeBottom(1)
-        plot = rest
     }
 }

@@ -1,82 +1,97 @@
+import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The parts of a call's time, as bars on one scale: their shares of a slowdown, or else their own times.
+/// The parts of a call's time, as bars that add up to the whole.
 extension LatencyScreen {
     private struct Part {
         var name: String
-        var value: Int
-        var figure: String
-        var owner = ""
+        /// nil: not measured.
+        var time: TimeSpan?
+        /// It is a cause of the slowdown.
+        var hasGrown = false
         var slot = Slot.series1
-        /// It replaces the bar and the figures.
-        var gap: String?
+        var before: TimeSpan?
+        /// Its members, or why it is not measured.
+        var remark = ""
     }
 
-    /// A smaller rest is within the error of the figures.
-    private static let leastUnexplainedPercent = 10
+    private static let nameWidth = 13
+    private static let timeWidth = 9
 
-    func drawParts(_ canvas: inout Canvas, _ layout: ChartLayout, _ diagnosis: LatencyDiagnosis) {
-        var rest = layout.parts
-        guard !rest.isEmpty else { return }
-        var hasShares = diagnosis.isSlower
-        if case .members = diagnosis.scope.subject { hasShares = false }
-        let parts = hasShares ? Array(shares(diagnosis).prefix(rest.rows)) : times(diagnosis, count: rest.rows)
-        let top = hasShares ? 100 : ChartScale.top(for: max(state.plot.top, parts.map(\.value).max() ?? 0))
-        canvas.panel(
-            layout.partsTitle.inset(columns: -Rect.marginColumns, rows: 0),
-            title: [Span(hasShares ? "Where the added time goes" : "Where the time goes", .title, .bold)],
-            right: [Span(hasShares ? "share · before → now" : "0 to \(LatencyBands.label(top))", .faint)])
-        // Fixed widths keep the bars still while the figures change.
-        let (nameWidth, figureWidth) = (12, rest.columns >= 60 ? 24 : 9)
-        let ownerWidth = rest.columns >= 100 ? 24 : rest.columns >= 70 ? 15 : 0
-        let barWidth = min(80, rest.columns - nameWidth - figureWidth - ownerWidth - 2)
-        for part in parts {
-            let row = rest.takeTop(1)
-            let start = row.column + nameWidth
-            if part.slot == .warn { canvas.glyph("!", row.column - Rect.marginColumns, row.row, .ink(.warn, .bold)) }
-            canvas.text(part.name, row.column, row.row, part.slot == .warn ? .ink(.warn, .bold) : .ink(.text))
-            if let gap = part.gap {
-                canvas.text(gap, start, row.row, width: row.endColumn - start, .ink(.faint))
-                continue
-            }
-            canvas.bar(part.value, of: top, start, row.row, width: barWidth, .ink(part.slot))
-            let figure = part.figure.cellWidth <= figureWidth || !hasShares ? part.figure : Self.percent(part.value)
-            canvas.text(figure, start + barWidth + 2, row.row, width: figureWidth, .ink(hasShares ? .text : .dim))
-            guard ownerWidth > 0 else { continue }
-            let end = start + barWidth + 2 + figureWidth
-            canvas.text(Format.fittedMiddle(part.owner, ownerWidth - 1), end + 1, row.row, .ink(.dim))
-        }
-    }
-
-    private static func percent(_ value: Int) -> String { "\(value) %".leftPadded(5) }
-
-    /// Only the parts that have grown, and the unexplained rest.
-    private func shares(_ diagnosis: LatencyDiagnosis) -> [Part] {
-        let causes = diagnosis.causes.map { cause in
-            let change = "\(LatencyText.number(cause.before ?? .zero)) → \(Self.time(cause.now).text)"
+    private func parts(_ diagnosis: LatencyDiagnosis) -> [Part] {
+        let parts = diagnosis.suspects.filter(\.isOnPath).map { suspect in
+            let hasGrown = suspect.percent > 0
             return Part(
-                name: cause.kind.rawValue, value: cause.percent, figure: "\(Self.percent(cause.percent))  \(change)",
-                owner: cause.owner, slot: isHarmful(diagnosis) ? .warn : .series1)
+                name: suspect.kind.rawValue, time: suspect.time, hasGrown: hasGrown,
+                slot: hasGrown && isHarmful(diagnosis) ? .warn : .series1, before: hasGrown ? suspect.before : nil,
+                remark: suspect.gap ?? suspect.owner)
         }
-        let rest = diagnosis.unexplainedPercent
-        guard rest >= Self.leastUnexplainedPercent else { return causes }
-        return causes + [Part(name: "unexplained", value: rest, figure: Self.percent(rest), slot: .dim)]
+        guard let rest = diagnosis.unmeasured, let whole = diagnosis.whole else {
+            return parts + [Part(name: "the rest")]
+        }
+        return rest * 100 < whole ? parts : parts + [Part(name: "not measured", time: rest, slot: .dim)]
     }
 
-    /// The longest parts that this kind of call has, in a fixed order.
-    private func times(_ diagnosis: LatencyDiagnosis, count: Int) -> [Part] {
-        let isRead = diagnosis.scope.subject == .calls(.get) || diagnosis.scope.subject == .ownReads
-        let kinds: [LatencySuspect.Kind] = isRead ? [.network, .read, .process] : [.network, .disk, .apply, .process]
-        let parts = diagnosis.suspects.filter { kinds.contains($0.kind) || $0.kind == .link }.map { suspect in
-            Part(
-                name: suspect.kind.rawValue, value: suspect.gap == nil ? suspect.now?.chartValue ?? 0 : 0,
-                figure: Self.time(suspect.now).text.leftPadded(8), owner: suspect.owner, gap: suspect.gap)
+    private func title(_ diagnosis: LatencyDiagnosis) -> [Span] {
+        let call =
+            switch diagnosis.scope.subject {
+            case .ownReads: "read"
+            case .calls(.other), .calls(.lease): "call"
+            case .calls(let kind): kind.rawValue
+            case .members: "write"
+            }
+        guard let whole = diagnosis.whole else { return [Span("Parts of a \(call)", .title, .bold)] }
+        let time = Self.time(whole)
+        let verb = state.cursor == nil ? "takes" : "took"
+        return [Span("A \(call) \(verb) ", .title, .bold), Span(time.text, time.style.with(.bold))]
+    }
+
+    func drawParts(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty, let diagnosis = state.diagnosis else { return }
+        var parts = parts(diagnosis)
+        let facts =
+            (parts.contains(where: \.hasGrown) ? [Span("↑ grew", .dim), Span(" · ", .dim)] : []) + [
+                Span("mean", .faint)
+            ]
+        var rest = canvas.panel(rect, isFocused: panel == .parts, title: title(diagnosis), right: facts)
+        guard diagnosis.meanNow != nil else { return drawLines([[Span("No call was timed.", .faint)]], &canvas, rest) }
+        // The smallest parts move into the frame.
+        var others: [Span] = []
+        while parts.count > rest.rows,
+            let least = parts.indices.min(by: { parts[$0].time ?? .zero < parts[$1].time ?? .zero })
+        {
+            let part = parts.remove(at: least)
+            let text = "+ \(part.name) \(part.time.map(LatencyText.time) ?? "not measured")"
+            others.insert(Span(text + (others.isEmpty ? "" : " "), .dim), at: 0)
         }
-        // Whole milliseconds, so that noise does not exchange the rows.
-        let longest = parts.indices.sorted { (parts[$0].value / 1_000, $1) > (parts[$1].value / 1_000, $0) }
-        return longest.prefix(count).sorted().map { parts[$0] }
+        while others.cellWidth > rest.columns { others.removeLast() }
+        canvas.caption(others, below: rect)
+        let top = diagnosis.whole ?? parts.compactMap(\.time).reduce(.zero, +)
+        for part in parts { draw(part, of: top, &canvas, rest.takeTop(1)) }
+    }
+
+    /// Fixed widths keep the bars still while the figures change.
+    private func draw(_ part: Part, of whole: TimeSpan, _ canvas: inout Canvas, _ row: Rect) {
+        canvas.text(part.name, row.column, row.row, part.hasGrown ? .ink(.title, .bold) : .ink(.text))
+        var rest = row
+        _ = rest.takeLeft(Self.nameWidth)
+        guard let time = part.time else {
+            let texts = [part.remark, "not measured"].filter { !$0.isEmpty && $0.cellWidth <= rest.columns }
+            canvas.text(texts.first ?? "", rest.column, row.row, .ink(.faint))
+            return
+        }
+        let remark = rest.takeRight(row.columns >= 76 ? 32 : row.columns >= 56 ? 16 : 0)
+        let mark = rest.takeRight(2)
+        let figure = rest.takeRight(Self.timeWidth)
+        canvas.gauge(time.chartValue, of: whole.chartValue, rest.column, row.row, width: rest.columns, .ink(part.slot))
+        let style: Style = part.hasGrown ? .ink(part.slot == .warn ? .warn : .title, .bold) : .ink(.text)
+        canvas.textRight(Self.time(time).text, endingAt: figure.endColumn, row.row, style)
+        if part.hasGrown { canvas.glyph("↑", mark.column + 1, row.row, style) }
+        let earlier = part.before.map { "\(part.remark), was \(Self.time($0).text)" }
+        let text = [earlier, part.remark].compactMap(\.self).first { $0.cellWidth < remark.columns }
+        if let text { canvas.text(text, remark.column + 1, row.row, .ink(.dim)) }
     }
 }

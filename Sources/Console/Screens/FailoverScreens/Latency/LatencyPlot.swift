@@ -1,58 +1,60 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The chart's data, by column. It is computed with the diagnosis, so that a frame does not read the history.
+/// The heat map's data. It is computed with the diagnosis, so that a frame does not read the history.
 struct LatencyPlot: Hashable, Sendable {
-    struct HeatMap: Hashable, Sendable {
-        /// The upper bound of each row in microseconds, from the lowest row up.
-        var edges: [Int]
-        /// For each column, the calls a second in each row.
-        var counts: [[Int]]
+    struct Column: Hashable, Sendable {
+        /// The share of its calls in each row, from the lowest up.
+        var shares: [Double] = []
+        /// The longest time that each row is known to have.
+        var longest: [Int] = []
+        var hasFailures = false
     }
 
-    /// The calls of a typical column from which a heat map shows more than their mean, and below which it no longer
-    /// does. They differ so that the chart does not change its form at every second.
-    private static let heatMapCalls = (start: 40, stop: 20)
+    var scale = LogScale(covering: [])
+    var columns: [Column] = []
 
-    /// In microseconds. nil: no call ended in the column.
-    var means: [Int?] = []
-    /// The upper end of their scale.
-    var top = ChartScale.calmMicroseconds
-    var hasManyCalls = false
-    /// nil: the chart shows the means.
-    var heatMap: HeatMap?
-
-    var isEmpty: Bool { means.allSatisfy { $0 == nil } }
+    var isEmpty: Bool { columns.allSatisfy { $0.shares.isEmpty && !$0.hasFailures } }
 
     init() {}
 
-    /// - Parameters:
-    ///   - hadManyCalls: `hasManyCalls` of the plot before.
-    ///   - wantsHeatMap: however few calls there are.
-    init(
-        _ columns: [LatencySeries.Slot?], _ diagnosis: LatencyDiagnosis, rows: Int, hadManyCalls: Bool,
-        wantsHeatMap: Bool
-    ) {
-        means = columns.map { $0?.histogram.mean?.chartValue }
-        // The usual level takes the lowest quarter, unless it is slow itself.
-        let usual = min((diagnosis.meanBefore ?? diagnosis.meanNow ?? .zero) * 4, Thresholds().call).chartValue
-        let present = diagnosis.meanNow?.chartValue ?? 0
-        top = ChartScale.top(of: means, atLeast: max(usual, present, ChartScale.calmMicroseconds))
-        let counts = columns.compactMap { $0?.histogram.total }.sorted()
-        guard !isEmpty else { return }
-        hasManyCalls = counts[counts.count / 2] >= (hadManyCalls ? Self.heatMapCalls.stop : Self.heatMapCalls.start)
-        guard hasManyCalls || wantsHeatMap else { return }
-        var whole: LatencySeries.Slot?
-        for case let slot? in columns where whole?.add(slot) == nil { whole = slot }
-        guard let whole else { return }
-        let bands = LatencyBands(whole.histogram, rows: rows, reaching: max(usual, ChartScale.calmMicroseconds))
-        let rates = columns.map { slot in
-            slot.map { slot in bands.counts(slot.histogram).map { $0 > 0 ? max(1, slot.perSecond($0)) : 0 } } ?? []
+    init(_ slots: [LatencySeries.Slot?], rows: Int) {
+        let buckets: [[(times: ClosedRange<Int>, count: Int)]] = slots.map { $0.map(Self.buckets) ?? [] }
+        scale = LogScale(covering: buckets.joined().flatMap { [$0.times.lowerBound, $0.times.upperBound] })
+        for (slot, buckets) in zip(slots, buckets) {
+            var column = Column(hasFailures: slot?.failed ?? 0 > 0)
+            if rows > 0, !buckets.isEmpty {
+                column.shares = Array(repeating: 0, count: rows)
+                column.longest = Array(repeating: 0, count: rows)
+            }
+            let total = Double(buckets.reduce(0) { $0 + $1.count })
+            for (times, count) in buckets where rows > 0 {
+                let levels = scale.level(of: times.lowerBound, in: rows)...scale.level(of: times.upperBound, in: rows)
+                for level in levels {
+                    column.shares[level] += Double(count) / total / Double(levels.count)
+                    column.longest[level] = max(column.longest[level], times.lowerBound)
+                }
+            }
+            columns.append(column)
         }
-        heatMap = HeatMap(edges: bands.edges, counts: rates)
+    }
+
+    /// One of our buckets counts at its middle. A server's is wide, and its calls are spread over it.
+    private static func buckets(of slot: LatencySeries.Slot) -> [(times: ClosedRange<Int>, count: Int)] {
+        let (histogram, isRough) = (slot.histogram, slot.histogram.isRough)
+        // The mean is exact in any buckets.
+        if isRough ? histogram.total == 1 : histogram.buckets.count == 1, let time = histogram.mean?.chartValue {
+            return [(time...time, histogram.total)]
+        }
+        return histogram.buckets.map { bucket in
+            let (lower, upper) = (bucket.lower.chartValue, (bucket.upper ?? bucket.lower).chartValue)
+            // A server's first bucket begins at 0, and most of its calls are near the mean.
+            let start = lower > 0 ? lower : min(upper / 2, (histogram.mean?.chartValue ?? 0) / 2)
+            let middle = (lower + upper) / 2
+            return (isRough ? start...upper : middle...middle, bucket.count)
+        }
     }
 }
 

@@ -27,15 +27,6 @@ extension LatencyScreen {
             LatencyVerb.nextNode, "latency-node", "Chart next node",
             "Show the latency of the next node, and after the last one of all.", keys: [")"], in: .latency, menu: 7,
             obstacle: \.emptyClusterObstacle),
-        action(
-            LatencyVerb.baseline, "mark-baseline", "Set baseline",
-            "Keep the current latencies, to compare later ones with them.", keys: ["b"], in: .latency, hint: "baseline",
-            rank: 15, menu: 9,
-            obstacle: { $0.state.diagnosis?.meanNow == nil ? "no baseline yet: nothing was timed" : nil }),
-        action(
-            LatencyVerb.clearBaseline, "clear-baseline", "Clear baseline",
-            "Compare the latencies with those of the preceding period again.", keys: ["c"], in: .latency, menu: 10,
-            obstacle: { $0.state.choices.baseline == nil ? Obstacle("no baseline: b marks one", keys: ["b"]) : nil }),
         .workloadSettings(in: .latency, rank: 12, menu: 2),
         action(
             LatencyVerb.exportCSV, "export-latency", "Export metrics",
@@ -43,7 +34,8 @@ extension LatencyScreen {
             hint: "export", rank: 20, menu: 11, group: .save,
             obstacle: { $0.latency.series.isEmpty ? "no metrics to export yet" : nil }),
         action(
-            Verb.open, "open-slow-key", "Open details", "Show a program's calls, a slow call's key, or all metrics.",
+            Verb.open, "open-slow-key", "Open details",
+            "Show a program's calls or a slow call's key, or enlarge the chart.",
             keys: [KeyPress(.enter)], in: .latency, hint: "open", rank: 30, menu: 4),
         .workload(in: .latency, rank: 11, menu: 1),
     ]

@@ -4,7 +4,7 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// How long calls take and where their time goes: a chart of whole calls, their parts, and the programs.
+/// How long calls take and where their time goes: a chart of whole calls, their parts, the nodes and the programs.
 struct LatencyScreen: Screen {
     var state: LatencyState
     let world: World
@@ -12,7 +12,7 @@ struct LatencyScreen: Screen {
     var console: Console
 
     static let id = ViewID.latency
-    static let panels: [Panel] = [.heat, .callers, .slow]
+    static let panels: [Panel] = [.heat, .parts, .members, .callers, .slow]
     static let contexts: [Context] = [.latency]
     static let lists: [Panel: PanelList<LatencyScreen>] = [
         .callers: PanelList(\.state.callers.cursor, resting: .hidden, order: .reversible),
@@ -21,36 +21,42 @@ struct LatencyScreen: Screen {
     static let initial = LatencyState()
 
     func layout(_ body: Rect) -> LatencyLayout {
-        // A small window has no row for the workload.
         LatencyLayout(
-            body: body, focus: panel, isEnlarged: enlargedPanel != nil, hasWorkload: hasWorkload && !isSmall,
-            rows: (max(state.callers.count, cluster.members.count), state.slow.count))
+            body: body, focus: panel, isEnlarged: enlargedPanel != nil,
+            rows: (cluster.members.count, state.callers.count, state.slow.count), hasWay: selectedCall != nil,
+            hasWorkload: showsWorkload)
     }
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         let layout = layout(body)
-        return [(.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow)]
+        return [
+            (.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow), (.parts, layout.parts),
+            (.members, layout.members),
+        ]
+    }
+
+    func listPart(of panel: Panel, _ inside: Rect) -> Rect {
+        var rest = inside
+        if showsWorkload, panel == .callers || layout(bodyRect).callers.isEmpty { _ = rest.takeBottom(1) }
+        return rest
     }
 
     func panelTabs(_ body: Rect) -> PanelTabs? { layout(body).tabs }
 
-    /// The way of the selected call is beside the slowest calls.
-    func listPart(of panel: Panel, _ inside: Rect) -> Rect {
-        var rest = inside
-        // A violation has no trace, and a long text.
-        if panel == .slow, inside.columns >= 76, selectedCall != nil || violations.isEmpty {
-            _ = rest.takeRight(max(40, inside.columns * 45 / 100))
-        }
-        return rest
+    /// The parts and the nodes have no keys. They take the focus only so that it can give them the window.
+    func canFocus(_ panel: Panel) -> Bool {
+        panel == .parts ? isSmall : panel != .members || isSmall || cluster.members.count > 5
     }
 
     func draw(_ canvas: inout Canvas, _ body: Rect) {
         let layout = layout(body)
         drawChart(&canvas, layout.chart)
+        drawParts(&canvas, layout.parts)
+        drawMembers(&canvas, layout.members)
         drawCallers(&canvas, layout.callers)
         drawSlow(&canvas, layout.slow)
-        drawMembers(&canvas, layout.members)
-        drawWorkload(&canvas, layout.workload.inset(columns: Rect.marginColumns, rows: 0))
+        drawWay(&canvas, layout.way)
+        drawNotes(&canvas, in: layout.callers.isEmpty ? layout.slow : layout.callers)
     }
 
     /// A measurement, unless the cluster has lost data or cannot serve.
@@ -80,7 +86,7 @@ struct LatencyScreen: Screen {
             let next = trouble.tone == .warning ? trouble.line : clientFault ?? slowDisk ?? lastSlowdown
             return Sentence(line: line, next: next)
         }
-        let failed = latency.sum(diagnosis.keys, diagnosis.now)?.failed ?? 0
+        let failed = state.sum?.failed ?? 0
         let facts = failed > 0 ? [[Span("\(Format.count(failed)) failed", .bad)]] : []
         let isSlow = cluster.metricAlerts?.contains(where: \.rule.isAboutSpeed)
         guard diagnosis.isSlower else {
@@ -194,6 +200,8 @@ struct LatencyScreen: Screen {
 
 extension Panel {
     static let heat = Panel("heat")
+    static let parts = Panel("parts")
+    static let members = Panel("disks")
     static let callers = Panel("callers")
     static let slow = Panel("slow")
 }

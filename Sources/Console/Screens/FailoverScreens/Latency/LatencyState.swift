@@ -14,8 +14,6 @@ struct LatencyState: Hashable, Sendable {
         var node: MemberID?
         /// An index into `windows`.
         var window = 0
-        /// The seconds to compare with.
-        var baseline: Range<Second>?
     }
 
     /// The figures are computed again when one of these changes, and not for each frame.
@@ -25,7 +23,6 @@ struct LatencyState: Hashable, Sendable {
         var second: Second
         var filter: String
         var layout: LatencyLayout
-        var showsAllFigures: Bool
     }
 
     /// The history grows with each report of each member. The figures follow it at this interval.
@@ -51,7 +48,9 @@ struct LatencyState: Hashable, Sendable {
     /// The calls a second of the diagnosis. nil: not known, or it is not about calls.
     var rate: Int?
     var plot = LatencyPlot()
-    var figures = LatencyScreen.Figures()
+    /// The calls of the diagnosis.
+    var sum: LatencySeries.Slot?
+    var nodeRows: [LatencyScreen.NodeRow] = []
     var callerRows: [LatencyScreen.Caller] = []
     var slowRows: [LatencyScreen.SlowRow] = []
 }

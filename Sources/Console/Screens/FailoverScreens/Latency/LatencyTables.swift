@@ -3,7 +3,7 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The figures of each program and of each member, for the seconds that the chart judges.
+/// The figures of each program, for the seconds that the chart judges.
 extension LatencyScreen {
     /// One kind of call of one program.
     struct Caller: Hashable, Sendable {
@@ -16,18 +16,21 @@ extension LatencyScreen {
         var id: ID
         var perSecond: Int?
         var sum: LatencySeries.Slot
+        /// The p99 in microseconds, by column of the chart.
+        var curve: [Int?]
     }
 
     /// The calls of the chart come first. Otherwise the rows are in the order of their names, so that they stand still.
-    func callerRows(first subject: LatencyScope.Subject) -> [Caller] {
+    func callerRows(first subject: LatencyScope.Subject, _ axis: SecondsAxis) -> [Caller] {
         let kinds = CallKind.allCases.map(LatencyScope.Subject.calls)
         let programs = latency.programs.keys.sorted().map(Optional.some) + (latency.source == .server ? [nil] : [])
         let all = programs.flatMap { program in kinds.map { Caller.ID(program: program, subject: $0) } }
         let seconds = judgedSeconds
         let rows: [Caller] = (all + [Caller.ID(subject: .ownReads)]).compactMap { id in
             let keys = latencyKeys(LatencyScope(id.subject, program: id.program, node: state.choices.node))
-            return latency.sum(keys, seconds).map {
-                Caller(id: id, perSecond: rate(of: keys), sum: $0)
+            return latency.sum(keys, seconds).map { sum in
+                let curve = axis.columns(latency.slots(keys, axis.seconds)).map { $0?.percentile(0.99)?.chartValue }
+                return Caller(id: id, perSecond: rate(of: keys), sum: sum, curve: curve)
             }
         }
         return rows.filter { $0.id.subject == subject } + rows.filter { $0.id.subject != subject }
@@ -45,6 +48,7 @@ extension LatencyScreen {
     }
 
     func drawCallers(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty else { return }
         func name(_ id: Caller.ID) -> String {
             id.program ?? (id.subject == .ownReads ? "this console" : "all programs")
         }
@@ -63,6 +67,7 @@ extension LatencyScreen {
                 // The other sources do not count failures.
                 .text(row.id.program == nil ? nil : Format.short(row.sum.failed), row.sum.failed > 0 ? .bad : .dim)
             },
+            Column("p99 OVER TIME", 13, .right, rank: 5, isFlexible: true) { Self.sparkline($0.curve, Color.ofCall) },
         ]
         if panelTabs(bodyRect) == nil {
             columns.insert(Column("SLOWEST", 9, .right, rank: 4) { .spans([Self.time($0.sum.maximum)]) }, at: 5)
@@ -76,20 +81,19 @@ extension LatencyScreen {
         drawList(&canvas, rect, .callers, title: [Span("Programs", .title, .bold)], right: facts, keys: keys, table)
     }
 
-    func drawMembers(_ canvas: inout Canvas, _ rect: Rect) {
+    /// How to get the times of whole calls. Empty if they are there.
+    private var advice: [Span] {
+        guard cluster.kind == .attached, latency.source != .ledger, latency.source != .server else { return [] }
+        return [Span(CallSource.advice(forVersions: cluster.members.compactMap(\.version)), .faint)]
+    }
+
+    /// A list has the workload's result in its last row, and that advice in its frame.
+    func drawNotes(_ canvas: inout Canvas, in rect: Rect) {
         guard !rect.isEmpty else { return }
-        var area = canvas.panel(rect, title: [Span("Nodes", .title, .bold)], right: [Span("p99, \(judgedText)", .dim)])
-        _ = area.takeTop(1)
-        func column(_ title: String, _ keys: @escaping (MemberID) -> [LatencyKey]) -> Column<MemberState> {
-            Column(title, 10, .right, rank: 1) { .spans([Self.time(latency.sum(keys($0.id), judgedSeconds), 0.99)]) }
-        }
-        let columns: [Column<MemberState>] = [
-            Column("NODE", 10, rank: 0, isFlexible: true) { .text($0.name, .text, $0.role == .leader ? .bold : []) },
-            column("ROUND TRIP") { [LatencyKey(.trip, node: $0)] },
-            column("LOG FSYNC") { latency.keys(.walFsync, nodes: [$0]) },
-            column("APPLY") { [LatencyKey(.stage(.apply), node: $0)] },
-            column("COMMIT") { latency.keys(.backendCommit, nodes: [$0]) },
-        ]
-        canvas.list(Table(cluster.members, columns), ListCursor(isPage: true), area)
+        canvas.caption(advice, below: rect)
+        let inside = rect.content
+        guard showsWorkload else { return }
+        let row = inside.endRow - (rect == layout(bodyRect).slow && state.slow.cursor.showsFilter ? 2 : 1)
+        canvas.spans(workloadLine(width: inside.columns), inside.column, row, width: inside.columns)
     }
 }

@@ -2,7 +2,7 @@ import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
-/// How whole seconds fall on the columns of the chart. The heat map and all suspects share it.
+/// How whole seconds fall on the columns of the chart. The heat map and the sparklines share it.
 struct SecondsAxis: Hashable {
     /// The cells of the screen that it covers.
     let cells: Range<Int>
@@ -15,13 +15,15 @@ struct SecondsAxis: Hashable {
     /// - Parameter newest: the last complete second.
     init(cells: Range<Int>, window: TimeSpan, newest: Second) {
         let room = Int64(max(1, cells.count))
+        // An axis that is a tenth short is better than one of twice the length.
+        let window = window - window / 10
         /// The shortest multiple of the unit with which the window fits.
         func shortestStep(in unit: TimeSpan) -> TimeSpan {
             unit * Int64((window - .seconds(1)).count(of: unit * room) + 1)
         }
         let fine = shortestStep(in: .seconds(1))
         step = fine * room > LatencySeries.fineSpan ? shortestStep(in: LatencySeries.coarseStep) : fine
-        width = max(1, (step * room).count(of: window))
+        width = max(1, (step * room + window / 4).count(of: window))
         count = max(1, cells.count / width)
         self.cells = max(cells.lowerBound, cells.upperBound - count * width)..<cells.upperBound
         first = newest.aligned(to: step).earlier(by: step * Int64(count - 1))

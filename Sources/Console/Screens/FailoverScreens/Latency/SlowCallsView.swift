@@ -56,7 +56,7 @@ extension LatencyScreen {
 
     func drawSlow(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
-        let list = listPart(of: .slow, rect.content)
+        let list = rect.content
         let names: Int = list.columns >= 110 ? 20 : list.columns >= 76 ? 12 : 10
         let columns: [Column<SlowRow>] = [
             Column("TIME", 8, rank: 3, of: \.call) {
@@ -83,10 +83,6 @@ extension LatencyScreen {
             &canvas, rect, .slow, title: [Span("Slowest calls", .title, .bold)],
             right: state.slowRows.isEmpty ? [] : [Span(Format.count(state.slowRows.count), .dim)],
             keys: panel == .slow && rect.columns >= 60 && !state.slowRows.isEmpty ? keys : [], table)
-        guard list.columns < rect.content.columns, let call = selectedCall else { return }
-        let start = list.endColumn + 1
-        drawWay(
-            of: call, &canvas, Rect(column: start, row: list.row, columns: rect.endColumn - start, rows: list.rows + 1))
     }
 
     private var noSlowCalls: String {
@@ -97,9 +93,10 @@ extension LatencyScreen {
 
     // MARK: The way
 
-    private func drawWay(of call: SlowCall, _ canvas: inout Canvas, _ rect: Rect) {
-        let name = Format.fittedMiddle(title(of: call), max(8, rect.columns - 17))
-        var rest = canvas.panel(rect, title: [Span(name, .text)], right: [Self.time(call.took)])
+    func drawWay(_ canvas: inout Canvas, _ rect: Rect) {
+        guard !rect.isEmpty, let call = selectedCall else { return }
+        let name = Format.fittedMiddle(title(of: call), max(8, rect.columns - 18))
+        var rest = canvas.panel(rect, title: [Span(name, .title, .bold)], right: [Self.time(call.took)])
         guard let steps = steps(of: call) else {
             let unsampled =
                 cluster.isPushed
@@ -123,8 +120,8 @@ extension LatencyScreen {
             }
             let start = min(cells - 1, cellCount(step.start))
             let count = min(cells - start, cellCount(length))
-            let bar = count > 0 ? String(repeating: "━", count: count) : "╸"
-            canvas.text(bar, row.column + width + 1 + start, row.row, .ink(isLongest ? .series1 : .dim))
+            let ink = Style.ink(isLongest ? .series1 : .dim)
+            canvas.bar(max(1, 2 * count), of: 2 * cells, row.column + width + 1 + start, row.row, width: cells, ink)
             let figure = Self.time(length)
             canvas.textRight(figure.text, endingAt: row.endColumn, row.row, figure.style)
         }

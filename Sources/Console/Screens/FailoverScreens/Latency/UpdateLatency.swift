@@ -19,7 +19,7 @@ extension LatencyScreen {
         if let cursor = state.cursor { state.cursor = axis.column(of: Second(cursor)).map(axis.start) }
         let inputs = LatencyState.Inputs(
             choices: state.choices, judged: judgedSeconds, second: Second(now), filter: state.slow.cursor.filter.text,
-            layout: layout(bodyRect), showsAllFigures: showsAllFigures)
+            layout: layout(bodyRect))
         if exchange(&state.inputs, with: inputs) != inputs || isRefreshDue { compute(inputs.layout) }
         // The slowest call is open until the person moves in the list.
         if panel != .slow { state.slow.cursor.select(0) }
@@ -48,14 +48,13 @@ extension LatencyScreen {
         state.subjects = (calls.isEmpty ? [.calls(.put)] : calls) + LatencySource.allCases.map { .members($0) }
         state.rate = rate(of: diagnosis)
         if !layout.chart.isEmpty {
-            state.plot = LatencyPlot(
-                axis.columns(latency.slots(diagnosis.keys, axis.seconds)), diagnosis,
-                rows: chartLayout(layout.chart).plot.rows, hadManyCalls: state.plot.hasManyCalls,
-                wantsHeatMap: showsAllFigures)
+            let slots = axis.columns(latency.slots(diagnosis.keys, axis.seconds))
+            state.plot = LatencyPlot(slots, rows: plotArea(layout.chart).rows)
         }
-        if showsAllFigures { state.figures = figures(diagnosis, axis) }
+        state.sum = latency.sum(diagnosis.keys, diagnosis.now)
+        if !layout.members.isEmpty { state.nodeRows = nodeRows(diagnosis, axis) }
         if !layout.callers.isEmpty {
-            state.callerRows = callerRows(first: diagnosis.scope.subject)
+            state.callerRows = callerRows(first: diagnosis.scope.subject, axis)
             state.callers.show(state.callerRows.map(\.id))
         }
         if !layout.slow.isEmpty {
@@ -68,27 +67,24 @@ extension LatencyScreen {
         let cursor = state.cursor.map { _ in judgedSeconds }
         // The chart keeps its subject while the cursor moves.
         let subject = state.choices.subject ?? (cursor == nil ? nil : state.diagnosis?.scope.subject)
-        let diagnosis = judge(subject, cursor, baseline: state.choices.baseline)
+        let diagnosis = judge(subject, cursor)
         let ended = diagnosis.earlier.flatMap { $0.seconds.upperBound > axis.seconds.lowerBound ? $0.seconds : nil }
         if state.earlier?.scope != diagnosis.scope || state.earlier?.now != ended {
-            let earlier = ended.map { judge(diagnosis.scope.subject, $0, baseline: nil) }
+            let earlier = ended.map { judge(diagnosis.scope.subject, $0) }
             state.earlier = earlier?.isSlower == true ? earlier : nil
         }
         state.diagnosis = diagnosis
         return diagnosis
     }
 
-    private func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Second>?, baseline: Range<Second>?)
-        -> LatencyDiagnosis
-    {
+    private func judge(_ subject: LatencyScope.Subject?, _ cursor: Range<Second>?) -> LatencyDiagnosis {
         let (program, node) = (state.choices.program, state.choices.node)
         guard let subject else {
             return .foremost(
-                latency, program: program, node: node, cluster: cluster, at: Second(now), cursor: cursor,
-                baseline: baseline)
+                latency, program: program, node: node, cluster: cluster, at: Second(now), cursor: cursor)
         }
         let scope = LatencyScope(subject, program: program, node: node)
-        return LatencyDiagnosis(latency, scope, cluster: cluster, at: Second(now), cursor: cursor, baseline: baseline)
+        return LatencyDiagnosis(latency, scope, cluster: cluster, at: Second(now), cursor: cursor)
     }
 
     private func rate(of diagnosis: LatencyDiagnosis) -> Int? {

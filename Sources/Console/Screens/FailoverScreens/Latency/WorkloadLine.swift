@@ -3,24 +3,25 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The row about the workload: its own queue, and the result of its checks.
+/// The line about the workload: its own queue, and the result of its checks.
 extension LatencyScreen {
-    var hasWorkload: Bool { workload.isOn || isSwitchingWorkload || !workload.samples.isEmpty }
+    /// A small window has no row for it.
+    var showsWorkload: Bool { !isSmall && !workload.samples.isEmpty }
     var violations: [String] { workload.last?.verdict.violations ?? [] }
 
-    func drawWorkload(_ canvas: inout Canvas, _ rect: Rect) {
-        guard !rect.isEmpty, let last = workload.last else { return }
+    func workloadLine(width: Int) -> [Span] {
+        guard let last = workload.last else { return [] }
         if let newest = violations.last {
-            let count = Format.plural(Int64(violations.count), "violation")
-            canvas.spans(
-                [Span("✕ \(count): ", .bad, .bold), Span(newest, .bad)], rect.column, rect.row, width: rect.columns)
-            return
+            return [
+                Span("✕ \(Format.plural(Int64(violations.count), "violation")): ", .bad, .bold), Span(newest, .bad),
+            ]
         }
         let (queue, verdict) = (queueSpans(last, isShort: true), verdictSpans(last, isShort: true))
         let brief = queue.isEmpty ? [] : [Span("send queue: \(LatencyText.time(last.queue?.mean ?? .zero))  ", .warn)]
         let long = queueSpans(last, isShort: false) + verdictSpans(last, isShort: false)
-        let fitting = [long, queue + verdict, queue + verdict.prefix(3)].first { $0.cellWidth <= rect.columns }
-        canvas.spans(fitting ?? brief + verdict, rect.column, rect.row, width: rect.columns)
+        let short = [brief + verdict.prefix(3), brief + verdict.prefix(2)]
+        let all = [long, queue + verdict, queue + verdict.prefix(3)] + short
+        return all.first { $0.cellWidth <= width } ?? Array(verdict.prefix(2))
     }
 
     /// Empty while its clients keep up.
@@ -36,10 +37,10 @@ extension LatencyScreen {
         let verdict = last.verdict
         let (confirmed, all) = (Format.count(verdict.confirmedWrites), Format.count(verdict.acknowledgedWrites))
         let isWhole = verdict.confirmedWrites >= verdict.acknowledgedWrites
-        let writes = isShort ? "writes" : "acknowledged writes"
+        let partly = last.isFinal ? "\(confirmed) of \(all) writes read back" : "\(confirmed) writes checked, none lost"
         var spans = [
             isWhole || !last.isFinal ? Span("✓ ", .ok, .bold) : Span("? ", .warn, .bold),
-            Span(isWhole ? "\(all) acknowledged writes readable" : "\(confirmed) of \(all) \(writes) read back", .text),
+            Span(isWhole ? "\(all) acknowledged writes readable" : partly, .text),
         ]
         let history = last.settings.consistency == .linearizable ? "history linearizable" : "history sound"
         spans.append(Span(isShort ? " · \(history)" : " · per-key \(history)\(last.isFinal ? "" : " so far")", .text))

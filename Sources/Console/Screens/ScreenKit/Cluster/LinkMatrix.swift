@@ -68,7 +68,7 @@ extension ClusterReader {
             return (fitting([text, String(text.prefix { $0 != " " }), "▲"]), .ink(.warn))
         case .open(let trip?):
             let text = fitting([Format.milliseconds(trip), FaultText.number(Double(trip) / 1_000), String(trip / 1_000)])
-            return (text, trip < 5_000 ? .ink(.text) : Style(foreground: .gradient(.latency, min(100, 30 + trip / 500))))
+            return (text, .ofPart(trip))
         case .open(nil): return ("ok", .ink(.dim))
         }
     }

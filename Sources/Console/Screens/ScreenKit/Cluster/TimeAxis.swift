@@ -34,6 +34,7 @@ package struct TimeAxis: Hashable, Sendable {
     package var length: TimeSpan { perColumn * Int64(columns) }
     package var end: Moment { start.later(by: length) }
     package var endColumn: Int { column + columns }
+    package var cells: Range<Int> { column..<endColumn }
     package func time(of column: Int) -> Moment { start.later(by: perColumn * Int64(column - self.column)) }
 
     /// nil: before or after the axis.
@@ -47,6 +48,20 @@ package struct TimeAxis: Hashable, Sendable {
     }
 }
 
+package typealias AxisLabel = (column: Int, text: [Span])
+
+extension [AxisLabel] {
+    /// The labels of an event, of which `Canvas.labels` draws the first that has room. Each has an arrow at its column.
+    /// - Parameter texts: from the longest to the shortest.
+    package static func event(_ texts: [String], _ slot: Slot, at column: Int, before end: Int) -> [AxisLabel] {
+        let arrow = Span("↑", slot, .bold)
+        return texts.flatMap { (text: String) -> [AxisLabel] in
+            let left: AxisLabel = (column - text.cellWidth - 1, [Span("\(text) ", .dim), arrow])
+            return column + text.cellWidth + 2 <= end ? [(column, [arrow, Span(" \(text)", .dim)]), left] : [left]
+        }
+    }
+}
+
 extension Moment {
     package func next(multipleOf step: TimeSpan) -> Moment {
         Moment(microseconds: (microseconds / step.microseconds + 1) * step.microseconds)
@@ -57,19 +72,21 @@ extension Canvas {
     /// A chart of solid bars.
     /// - Parameters:
     ///   - value: the highest between two times. nil: not measured.
-    ///   - slot: the colour of a value.
+    ///   - color: that of a value.
+    ///   - height: of a value, in the unit of `maximum`.
     ///   - peak: the text beside the highest value, if that is above the scale.
     package mutating func curve(
-        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Moment, slot: (Int) -> Slot = { _ in .series1 },
-        peak: (Int) -> String = { _ in "" }, value: (Moment, Moment) -> Int?
+        _ axis: TimeAxis, _ rect: Rect, maximum: Int, until now: Moment, color: (Int) -> Color? = { _ in nil },
+        height: (Int) -> Int = { $0 }, peak: (Int) -> String = { _ in "" }, value: (Moment, Moment) -> Int?
     ) {
         var cuts: [(column: Int, value: Int)] = []
         for x in axis.column..<axis.endColumn {
             let time: Moment = axis.time(of: x)
             guard time < now, let value = value(time, axis.time(of: x + 1)) else { continue }
-            if value > maximum { cuts.append((x, value)) }
+            if height(value) > maximum { cuts.append((x, value)) }
             let place = Rect(column: x, row: rect.row, columns: 1, rows: rect.rows)
-            column(max(0, value), of: max(1, maximum), place, .ink(value <= 0 ? .border : slot(value)))
+            let ink: Color = value <= 0 ? .slot(.border) : color(value) ?? .slot(.series1)
+            column(max(0, height(value)), of: max(1, maximum), place, Style(foreground: ink))
         }
         mark(cuts, axis, rect.row, peak: peak)
     }
@@ -125,11 +142,11 @@ extension Canvas {
     }
 
     /// Labels below or above an axis, the most important first. One that would touch another is left out.
-    package mutating func labels(_ axis: TimeAxis, _ row: Int, _ labels: [(column: Int, text: [Span])]) {
+    package mutating func labels(_ cells: Range<Int>, _ row: Int, _ labels: [AxisLabel]) {
         var taken: [Range<Int>] = []
         for label in labels {
-            let width = label.text.cellWidth, column = min(label.column, axis.endColumn - width), place = column..<column + width
-            guard column >= axis.column, !taken.contains(where: { $0.lowerBound - 2 < place.upperBound && place.lowerBound < $0.upperBound + 2 }) else { continue }
+            let width = label.text.cellWidth, column = min(label.column, cells.upperBound - width), place = column..<column + width
+            guard column >= cells.lowerBound, !taken.contains(where: { $0.lowerBound - 2 < place.upperBound && place.lowerBound < $0.upperBound + 2 }) else { continue }
             taken.append(place)
             // The row may have the line of a frame.
             fill(Rect(column: column - 1, row: row, columns: width + 2, rows: 1))

@@ -51,7 +51,7 @@ extension ClusterReader {
             let width = min(size.columns - 4, columns), height = min(size.rows - 4, rows)
             rect = Rect(column: (size.columns - width) / 2, row: max(2, (size.rows - height) / 2), columns: width, rows: height)
         }
-        return canvas.box(rect, title: [Span(title, .title, .bold)], right: right, fill: .overlay)
+        return canvas.overlay(rect, title: title, right: right)
     }
 }
 

@@ -9,9 +9,9 @@ extension Menu {
         let shown = layout.page(of: list.selection)
         let name = model.contexts.contains(.editor) ? "Editor" : model.screen.title
         let more = items.count - shown.upperBound
-        let inside = canvas.box(
-            layout.box, title: [Span(isTyping ? "Menu" : "Menu · \(name)", .title, .bold)],
-            right: more > 0 ? [Span("▼ \(more) more", .dim).with(.key(KeyPress(.pageDown)))] : [], fill: .overlay)
+        let inside = canvas.overlay(
+            layout.box, title: isTyping ? "Menu" : "Menu · \(name)",
+            right: more > 0 ? [Span("▼ \(more) more", .dim).with(.key(KeyPress(.pageDown)))] : [])
         let (column, width) = (inside.column + 1, inside.columns - 2)
         if isTyping {
             canvas.put([Span(": ", .accent, .bold)], column, inside.row, width: 2)

@@ -218,22 +218,22 @@ extension Glossary {
             "A percentile: of 100 requests, 99 took no longer than p99, and half of them no longer than p50. Whoever sends many requests meets the slow ones all the time, which an average hides.",
         "round trip | RTT ms | RTT | rtt | peer rtt | status round trip":
             "How long a message to this member and its answer take, in ms: as the leader measures it, else as this console does. Writes wait for the answers of a majority, so slow links make slow writes.",
-        "heat map | heat | denser":
-            "Time runs to the right and slowness upwards; the brighter a cell, the more requests fell into it. Two bright bands mean that there are two kinds of requests, or two causes.",
-        "baseline": "Figures that you keep with b, to compare later ones with them. Differences that are mere chance stay without colour.",
+        "most calls | Duration | @latency":
+            "Time runs to the right, and each step upwards multiplies the latency. A denser cell has more of its second's calls.",
         "failed | FAILED | errors": "Requests that ended with an error, or were not answered in time. Whether such a write has taken place is not known until the key is read.",
         "retried | RETRIED": "Requests that succeeded only when they were sent again, often to another member. The client saw a delay and no error.",
-        "mean | @latency":
-            "The average time of the calls, from their arrival until their answer. An arrow marks one above the scale.",
-        "unexplained | @latency":
-            "The share of the added time in which no measured part has grown. The way of a slow call may show it.",
-        "BEFORE | CURSOR | BASELINE | @latency":
-            "The figure before the slowdown, or in the minute before. The column beside it has the last 10 s.",
+        "mean | @latency": "The average of the last 10 s. If a slowdown began within them, it has only the slow seconds.",
+        "not measured | the rest | @latency":
+            "The time of a call that no measurement accounts for. The way of a slow call may show it.",
+        "no leader | @latency": "These calls waited until a new leader was elected. Elections shows why.",
+        "p99 OVER TIME | @latency": "The p99 of each second, over the time of the chart. Its scale is logarithmic.",
+        "cpu wait | @latency":
+            "The time in which a call waits for a thread of a node. It grows when the machine lacks processor time.",
         "network | @latency":
             "The round trip from the leader to the followers that a majority needs. Calls wait for it.",
         "disk | @latency":
             "The time of one log write, on the node whose disk decides. A majority needs only the quickest.",
-        "apply | APPLY | @latency":
+        "apply | @latency":
             "The time to carry out committed writes. Large transactions and many watches make it longer.",
         "read | @latency":
             "The time to collect the keys of a get, once the leader is confirmed. Large ranges make it longer.",
@@ -249,7 +249,6 @@ extension Glossary {
             "The time from a call's arrival until consensus took it up. It grows on an overloaded node.",
         "backend commit | COMMIT | @latency":
             "Many applied changes are written to the database file at once, and this is how long it takes. No client waits for it directly, but a slow one holds up what comes after.",
-        "NOW | @latency": "The figure of the last 10 s. If a slowdown began within them, it has only the slow seconds.",
         "NOW | 1 MIN | @chaos": "The figure of the last second. The column beside it has the value that was set.",
         "TOOK | @latency": "How long the call took, from its arrival at a node until its answer. Enter shows its key.",
         "WHY | @latency": "The call's error, or an election that it waited for. Otherwise it is the longest step.",
