@@ -50,7 +50,7 @@ extension LedgerConnection {
         guard let account, let stream = countSent(bytes, on: call, account, at: now)?.stream else { return }
         if ledger.hasLocks { ledger.sawEvents(ProtobufFields(message), at: now) }
         ledger.revision = max(ledger.revision, events.headerRevision)
-        stream.count(events.count, of: events.watch, through: events.last)
+        stream.count(events.count, of: events.watch, through: events.last, heldAt: isHeld ? now : nil)
     }
 
     /// - Returns: the call, unless the message does not reach its client.
@@ -78,7 +78,8 @@ extension LedgerConnection {
         }
         // The answer to a progress request is for all watches of the stream. etcd 3.5 sends it also when they are
         // behind, so it proves nothing.
-        stream.count(answer.events, of: answer.id, through: answer.lastRevision ?? answer.revision)
+        let last: Revision = answer.lastRevision ?? answer.revision
+        stream.count(answer.events, of: answer.id, through: last, heldAt: isHeld ? now : nil)
     }
 
     private func open(_ watch: OpenWatch?, _ answer: WatchAnswer, _ stream: OpenStream, _ account: Account) {
@@ -110,7 +111,7 @@ extension LedgerConnection {
     private func keep(_ watch: OpenWatch, _ reason: String, _ account: Account, at now: Int64) {
         var report = watch.report
         (report.endedAt, report.endReason) = (now, reason)
-        (report.behindSince, report.behindRevisions) = (0, 0)
+        (report.behindSince, report.behindRevisions, report.behindEvents) = (0, 0, nil)
         account.endedWatches.removeAll { $0.range == report.range }
         if account.endedWatches.count == Account.Limit.endedWatches {
             account.endedWatches.remove(at: account.endedWatches.firstIndex { $0.endReason.isEmpty } ?? 0)

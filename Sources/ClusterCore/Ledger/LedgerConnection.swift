@@ -32,6 +32,10 @@ public final class LedgerConnection {
     package private(set) var brokenBy: ClientFault?
     /// No rule applies to it, since it belongs to a console.
     package var isSpared = false
+    /// A fault holds back all that the node sends on it.
+    package var isHeld = false {
+        didSet { if oldValue, !isHeld { for call in calls { call.stream?.releaseEvents() } } }
+    }
 
     init(_ ledger: ClientLedger, number: Int, origin: ProgramIdentity, member: MemberID) {
         self.ledger = ledger

@@ -169,13 +169,15 @@ public struct WatchReport: Hashable, Codable, Sendable {
     @Coded public var rangeEnd = Key([])
     public var member: MemberID
     @Coded public var openedAt: Int64 = 0
-    /// The node has sent all events up to this revision.
+    /// The node has sent all events up to this revision, and no fault holds them back.
     @Coded public var revision = Revision.zero
     @Coded public var events = 0
-    /// The time of a write whose event was not sent within half a second, and still is not.
+    /// The time of a write whose event has not left within half a second, and still has not.
     @Coded public var behindSince: Int64 = 0
     /// Then, the revisions from `revision` to the newest one.
     @Coded public var behindRevisions = 0
+    /// The least number of events that it lacks then. nil: none, or the ledger is of an earlier version.
+    public var behindEvents: Int?
     @Coded public var endedAt: Int64 = 0
     /// Empty if the program itself ended it.
     public var endReason = ""

@@ -26,11 +26,23 @@ final class OpenStream {
         requestsBeyond += 1
     }
 
-    /// Notes that a watch has got all its events up to a revision.
-    func count(_ events: Int, of id: Int64, through revision: Revision) {
+    /// Notes that the node has sent all events of a watch up to a revision.
+    /// - Parameter heldAt: the present time, if a fault holds them back.
+    func count(_ events: Int, of id: Int64, through revision: Revision, heldAt: Int64?) {
         guard case let watch?? = watches[id] else { return }
-        watch.report.events += events
-        watch.report.revision = max(watch.report.revision, revision)
+        guard let heldAt else {
+            watch.report.events += events
+            return watch.report.revision = max(watch.report.revision, revision)
+        }
+        guard events > 0 else { return }
+        watch.held = (watch.held?.since ?? heldAt, (watch.held?.events ?? 0) + events, revision)
+    }
+
+    /// The events that a fault has held back leave now.
+    func releaseEvents() {
+        for case (let id, let watch?) in watches {
+            if let held = watch.held.take() { count(held.events, of: id, through: held.revision, heldAt: nil) }
+        }
     }
 
     /// Answers come in the order of their requests.
@@ -47,6 +59,8 @@ final class OpenWatch {
     private static let graceMicroseconds: Int64 = 500_000
 
     var report: WatchReport
+    /// The events that the node has sent, and that a fault holds back.
+    var held: (since: Int64, events: Int, revision: Revision)?
     /// It asks for an earlier revision.
     let startsInPast: Bool
     /// The ledger knows which writes it must receive: it has no filter, and its keys are not cut.
@@ -79,7 +93,15 @@ final class OpenWatch {
             lookedAt = newest
             steps -= writes.keyed.count
         }
-        let since = missed.map { max($0.at, report.openedAt) }.flatMap { now - $0 > Self.graceMicroseconds ? $0 : nil }
+        let first: Int64? = [missed.map { max($0.at, report.openedAt) }, held?.since].compactMap(\.self).min()
+        let since = first.flatMap { now - $0 > Self.graceMicroseconds ? $0 : nil }
+        report.behindEvents = since.map { _ in
+            let (range, last) = (report.range, report.revision)
+            let isListed: Bool = missed != nil && steps > 0
+            steps -= isListed ? writes.keyed.count : 0
+            let listed: Int = isListed ? writes.keyed.count { $0.revision > last && range.contains($0.key) } : 0
+            return max(1, listed, held?.events ?? 0, report.behindEvents ?? 0)
+        }
         report.behindSince = since ?? 0
         report.behindRevisions = since == nil ? 0 : Int(max(0, newest.rawValue - report.revision.rawValue))
     }

@@ -182,6 +182,7 @@ final class ClientGate: ChannelDuplexHandler, @unchecked Sendable {
         guard let counted = connection.counted else { return }
         let isLoopback = context?.remoteAddress?.ipAddress == "127.0.0.1"
         treatment = connection.monitor.treatment(of: counted, process: connection.process, isLoopback: isLoopback)
+        connection.monitor.withLedger { _, _ in counted.isHeld = treatment.isCut }
         deliver()
     }
 
