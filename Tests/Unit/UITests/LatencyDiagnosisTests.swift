@@ -231,6 +231,10 @@ import Testing
             found.count == 2 && last.seconds == Self.seconds(30..<35) && !last.before.overlaps(Self.seconds(10..<20)))
     }
 
+    @Test func aStepWithinASlowdownHasItsOwnStart() {
+        #expect(Self.slowdowns([(6, 10), (20, 30), (64, 10)]).last?.seconds == Self.seconds(40..<50))
+    }
+
     @Test func aSmallLoadCanGrow() {
         #expect(LatencySuspect(kind: .load, rateBefore: 1, rateNow: 20).hasGrown)
     }

@@ -53,7 +53,8 @@ extension CallPath {
             history.sum(members.map { LatencyKey(what, node: $0) }, range)?.histogram.mean
         }
         let all: [MemberID] = cluster.members.map(\.id)
-        let queue: TimeSpan = mean(.stage(.queue), of: all) ?? .zero
+        // As for the whole call, a few late seconds do not count.
+        let queue: TimeSpan = history.level(all.map { LatencyKey(.stage(.queue), node: $0) }, range) ?? .zero
         var trips: Levels = metrics.trips[keyPath: side]
         // On a busy machine most heartbeats also wait for a core. The first one may be from before the range.
         for member in followers where queue >= Self.starvedQueue / 4 {

@@ -85,7 +85,13 @@ package struct LatencyDiagnosis: Hashable, Sendable {
 
     private func explained(_ history: LatencyHistory, _ cluster: ClusterState) -> LatencyDiagnosis {
         var result = self
-        let path = CallPath(history, scope, keys: keys, cluster: cluster, before: before, now: now)
+        var seconds: Range<Second> = now
+        // The metrics and probes of one second at a cursor are too few to tell the parts apart.
+        if let slowdown, slowdown.isOver, !cluster.isPushed, now.length < Self.nowSpan / 2 {
+            let around = now.lowerBound.earlier(by: Self.nowSpan / 2)..<now.upperBound.later(by: Self.nowSpan / 2)
+            seconds = around.clamped(to: slowdown.seconds)
+        }
+        let path = CallPath(history, scope, keys: keys, cluster: cluster, before: before, now: seconds)
         result.suspects = path.suspects(of: (isWhole ? meanBefore : nil, whole), sharing: isSlower ? added : .zero)
         return result
     }

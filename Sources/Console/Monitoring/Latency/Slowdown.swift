@@ -39,6 +39,9 @@ package struct Slowdown: Hashable, Sendable {
         /// A fall and a new rise by this factor are two slowdowns, even if the calls were never as quick as usual.
         private static let stepFactor: Int64 = 3
 
+        /// So is a level that has lasted this long, and a rise to two and a half times its peak.
+        private static let plateau: TimeSpan = .seconds(15)
+
         var slowdown: Slowdown
         var slowCount = 0
         var normalInARow = 0
@@ -58,7 +61,8 @@ package struct Slowdown: Hashable, Sendable {
             recent = recent.suffix(Slowdown.leastSlow - 1) + [level]
             let means = recent.map(\.mean)
             guard means.count == Slowdown.leastSlow, let low = means.min(), let high = means.max() else { return nil }
-            if let lull, low >= lull * Self.stepFactor {
+            let isStep = slowdown.seconds.length >= Self.plateau && peak > .zero && low * 2 >= peak * 5
+            if isStep || lull.map({ low >= $0 * Self.stepFactor }) == true {
                 let start = slowdown.seconds.lowerBound
                 let since = Slowdown.start(of: recent[0], notBefore: start.next)
                 slowdown.seconds = since..<level.second.next

@@ -170,5 +170,8 @@ extension LatencyScreen {
         return Span((isBound ? "≤" : "") + (isLong ? "\(seconds) s" : LatencyText.time(time)), .ofCall(time.chartValue))
     }
 
+    /// For the end of a bucket.
+    static func bound(_ limit: TimeSpan?) -> [Span] { (limit == nil ? [] : [Span("≤", .faint)]) + [time(limit)] }
+
     static func time(_ slot: LatencySeries.Slot?, _ share: Double) -> Span { time(slot?.percentile(share), slot) }
 }

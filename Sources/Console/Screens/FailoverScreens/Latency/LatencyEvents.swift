@@ -46,11 +46,13 @@ extension LatencyScreen {
 
     private func texts(of faults: [Fault]) -> [String] {
         let first = faultLine(faults[0])
+        let word = FaultText.phrase(faults[0]) { _ in "" }.prefix { $0 != " " }
+        let kind = word == "wire" ? "links" : String(word)
         let disks = faults.compactMap { if case .disk(_, let disk) = $0 { disk } else { nil } }
         if disks.count > 1, disks.count == faults.count, disks.allSatisfy({ $0 == disks[0] }) {
-            return ["\(disks.count) disks: \(FaultText.text(disks[0]))", FaultText.text(disks[0]), "fault"]
+            return ["\(disks.count) disks: \(FaultText.text(disks[0]))", FaultText.text(disks[0]), kind]
         }
-        return (faults.count > 1 ? ["\(first) and \(faults.count - 1) more"] : []) + [first, "fault"]
+        return (faults.count > 1 ? ["\(first) and \(faults.count - 1) more"] : []) + [first, kind]
     }
 
     /// The labels in the order of their importance. Events that are too near for a label each share one.

@@ -43,6 +43,7 @@ extension LatencyScreen {
         guard !rect.isEmpty else { return }
         var rows: [NodeRow] = state.nodeRows
         var facts: [Span] = [Span("mean", .faint)]
+        if !cluster.isPushed { facts += [Span(" · ", .faint), Span("trips every 30 s", .faint)] }
         let room: Int = max(0, rect.content.rows - 1)
         if rows.count > room {
             func wait(_ row: NodeRow) -> TimeSpan { (row.fsync.now ?? .zero) + (row.trip.now ?? .zero) }

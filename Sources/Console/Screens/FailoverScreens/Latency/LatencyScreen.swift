@@ -29,8 +29,10 @@ struct LatencyScreen: Screen {
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         let layout = layout(body)
+        // The trace of a slow call is its parts.
+        let parts = layout.parts.isEmpty && !layout.chart.isEmpty ? layout.way : layout.parts
         return [
-            (.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow), (.parts, layout.parts),
+            (.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow), (.parts, parts),
             (.members, layout.members),
         ]
     }

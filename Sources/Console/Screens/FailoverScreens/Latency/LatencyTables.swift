@@ -70,7 +70,7 @@ extension LatencyScreen {
             Column("p99 OVER TIME", 13, .right, rank: 5, isFlexible: true) { Self.sparkline($0.curve, Color.ofCall) },
         ]
         if panelTabs(bodyRect) == nil {
-            columns.insert(Column("SLOWEST", 9, .right, rank: 4) { .spans([Self.time($0.sum.maximum)]) }, at: 5)
+            columns.insert(Column("SLOWEST", 10, .right, rank: 4) { .spans(Self.bound($0.sum.maximum)) }, at: 5)
         }
         var facts = [Span(judgedText, .dim)]
         if let crowded = latency.crowdedAt, crowded >= judgedSeconds.lowerBound {

@@ -101,7 +101,7 @@ extension LatencyScreen {
             let unsampled =
                 cluster.isPushed
                 ? "This call was not traced. A node keeps the slowest reads and writes of each tenth of a second."
-                : "It has no trace: etcd traces only calls of more than 100 ms, in its log."
+                : "No trace was read. etcd logs one only for some calls of more than 100 ms."
             return drawLines([[call.failure.map { Span($0, .bad) } ?? Span(unsampled, .faint)]], &canvas, rest)
         }
         let longest = steps.compactMap(\.length).max()
