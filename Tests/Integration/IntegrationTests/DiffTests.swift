@@ -99,6 +99,18 @@ extension Integration.DiffTests {
         }
     }
 
+    @Test func aKeyBesideAnUnchangedDirectoryHasTheNameOfItsFile() async throws {
+        try await withRealEtcd { endpoint, scratch in
+            let client: EtcdClient = try EtcdClient(endpoints: [endpoint])
+            let then: Revision = try await write([Key("/c/p"): [0x61], Key("/c/p/level"): [0x61]], over: [:], client)
+            _ = try await write([Key("/c/p"): [0x62]], over: [:], client)
+            let bench: ConsoleBench = try await compare(":go /c/\n=\(then)\n", at: endpoint)
+            #expect(try await save(bench, to: scratch.file("diff")).contains("\n--- a/c/p%\n"))
+            await bench.end()
+            await client.close()
+        }
+    }
+
     @Test func secretsAndBinaryValuesAreComments() async throws {
         let old: Store = [Key("/a/bin"): [0xff, 0x00], Key("/a/db"): Array("password: hunter2\n".utf8)]
         let new: Store = [Key("/b/bin"): [0xff, 0x1b], Key("/b/db"): Array("password: hunter3\n".utf8)]

@@ -23,7 +23,10 @@ extension KeyReader {
                 let own = try await source.range(RangeQuery(.single(key), revision: request.ownRevision)).kvs.first
                 // As on the screen, the changes between two directories are those of a copy.
                 let (old, new) = request.other.isDirectory ? (own, theirs) : (theirs, own)
-                return diff.section(of: key, from: old?.value, to: new?.value)
+                let below = RangeQuery(.prefix(Key(key.bytes + "/".utf8)), limit: 1, keysOnly: true)
+                // A role may have no right to read there.
+                let isFolder: Bool = (try? await source.range(below))?.kvs.isEmpty == false
+                return diff.section(of: key, from: old?.value, to: new?.value, isFolder: isFolder)
             }
             commentedCount += Int64(sections.count(where: \.isComment))
             try output.write { $0 += sections.flatMap(\.text) }

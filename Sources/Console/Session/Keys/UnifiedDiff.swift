@@ -31,7 +31,8 @@ struct UnifiedDiff: Sendable {
     }
 
     /// A value of nil: the key does not exist on that side.
-    func section(of key: Key, from old: [UInt8]?, to new: [UInt8]?) -> Section {
+    /// - Parameter isFolder: keys lie below it, which need not be in the diff.
+    func section(of key: Key, from old: [UInt8]?, to new: [UInt8]?, isFolder: Bool = false) -> Section {
         let (before, after) = (lines(old ?? [], of: key), lines(new ?? [], of: key))
         let changes = SequenceMatch.differences(before.real, after.real)
         let hunks: [[UInt8]] = Self.hunks(changes, before.shown, after.shown)
@@ -41,7 +42,7 @@ struct UnifiedDiff: Sendable {
             let reason: String = " (\(isBinary ? "binary" : "has a secret"), so patch skips it)\n"
             return Section(text: Array((title + reason).utf8) + hunks.flatMap { "# ".utf8 + $0 }, isComment: true)
         }
-        let (a, b) = (name(of: key, in: "a/"), name(of: key, in: "b/"))
+        let (a, b) = (name(of: key, in: "a/", isFolder), name(of: key, in: "b/", isFolder))
         var head: [String] = [title, "diff --git \(a) \(b)"]
         if old == nil || new == nil { head.append("\(old == nil ? "new" : "deleted") file mode 100644") }
         // `patch` deletes an empty file only with git's hash of it.
@@ -50,11 +51,11 @@ struct UnifiedDiff: Sendable {
         return Section(text: Array((head.joined(separator: "\n") + "\n").utf8) + hunks.joined(), isComment: false)
     }
 
-    private func name(of key: Key, in side: String) -> String {
+    private func name(of key: Key, in side: String, _ hasOthersBelow: Bool) -> String {
         let below: Key = Key(key.bytes + "/".utf8)
         let isFolder: Bool = keys.dropFirst(keys.partitioningIndex { $0 >= below }).first?.hasPrefix(below) == true
         let path: String = FileNames.path(key.bytes.dropFirst(baseBytes), folds: false).joined(separator: "/")
-        let name: String = side + path + (isFolder ? FileNames.besideFolder : "")
+        let name: String = side + path + (isFolder || hasOthersBelow ? FileNames.besideFolder : "")
         return name.utf8.contains(0x20) ? "\"\(name)\"" : name
     }
 

@@ -52,7 +52,10 @@ extension LogScreen {
         case .older: if !state.jump(-1) { say("no older line has \(state.lines.cursor.filter.text)", .dim) }
         case .newer: if !state.jump(1) { say("no newer line has \(state.lines.cursor.filter.text)", .dim) }
         case .copy:
-            if let line = state.lines.selected ?? state.lines.newest { send(.copy(logText(line), named: "the line")) }
+            guard let line = state.lines.selected ?? state.lines.newest else { return }
+            let text = logText(line)
+            let call = line.part == "journal" ? text.firstRange(of: " · ").map { String(text[$0.upperBound...]) } : nil
+            send(.copy(call ?? text, named: call == nil ? "the line" : "its etcdctl command"))
         case .export:
             overlay = Form(file: "~/quarterdeck-\(clockDigits).log", title: "Export the log", hint: "the lines that are shown, oldest first; an existing file is not overwritten") { model, path in
                 LogScreen.act(in: &model) { $0.export(to: path) }
