@@ -87,7 +87,7 @@ private final class Tourist {
     private func click(_ line: TourScript.Line) throws {
         let terminal = console.terminal
         guard line.text != "End" else {
-            return terminal.click(column: terminal.screen.columns / 2, row: terminal.screen.cursor.row)
+            return terminal.click(column: terminal.screen.cursor.column + 10, row: terminal.screen.cursor.row)
         }
         func place(of label: String, in rows: [Int]) -> (column: Int, row: Int)? {
             let pattern = "(?<=[ ▸])" + NSRegularExpression.escapedPattern(for: label) + " +[A-Za-z]"

@@ -286,7 +286,7 @@ import Testing
         session.wait(500)
         #expect(session.model.screen == .access && session.model.panel == .test)
         let lines = session.grid.lines
-        func row(_ user: String) -> String { lines.last { $0.contains("  \(user) ") || $0.contains("▸ \(user) ") } ?? "" }
+        func row(_ user: String) -> String { lines.last { $0.contains("┃ \(user) ") || $0.contains("▸ \(user) ") } ?? "" }
         #expect(row("web").contains("yes    yes    web-dev rw /app/web/*"), "\(row("web"))")
         #expect(row("grafana").contains("yes    no     ro r /app/*"))
         #expect(row("ci").contains("no     no     it has only builder rw /locks/build/*"))

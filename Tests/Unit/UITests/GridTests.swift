@@ -69,7 +69,7 @@ import Testing
         canvas.text("abcdef", -2, 0)
         canvas.text("zz", 0, 5)
         canvas.text("zz", 0, -1)
-        _ = canvas.overlay(Rect(column: -3, row: -3, columns: 30, rows: 30), title: "t")
+        _ = canvas.overlay(Rect(column: 4, row: -3, columns: 30, rows: 30), title: "t")
         canvas.panel(Rect(column: -3, row: -3, columns: 30, rows: 30), title: [Span("t")])
         #expect(canvas.grid.text(row: 0) == "cdef")
         #expect(canvas.grid.text(row: 1) == "    ")

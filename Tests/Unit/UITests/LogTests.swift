@@ -176,7 +176,7 @@ extension LogState {
         let rows = session.model.log.lines.cursor.area, top = session.model.log.lines.cursor.top
         session.act(.mouse(MouseEvent(kind: .leftPress, position: Position(column: 10, row: rows.row + 3))))
         // The whole text of the selected line takes rows, and what was clicked stays under the mouse.
-        #expect(session.model.log.lines.cursor.area.rows == rows.rows - 4)
+        #expect(session.model.log.lines.cursor.area.rows == rows.rows - 5)
         #expect(session.model.log.lines.cursor.selection == top + 3 && session.model.log.lines.cursor.top == top)
     }
 

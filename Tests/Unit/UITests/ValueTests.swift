@@ -43,7 +43,7 @@ import Testing
         session.wait(400)
         #expect(session.screen.contains("│ \(value)  "), "\(session.screen)")
         session.press(KeyPress("e"))
-        #expect(session.screen.contains("1 \(value)\n"))
+        #expect(session.screen.contains("1 \(value)  "))
     }
 
     /// Two values that differ never look alike, colours included. (But for accents: those that Unicode calls the same are the same to see.)

@@ -16,7 +16,7 @@ struct TabBar {
 
     /// The views that keep their tabs longest come first.
     private static let priority: [ViewID] = [
-        .overview, .keys, .watch, .elections, .latency, .chaos, .members, .clients, .leases, .log, .registry, .access,
+        .overview, .keys, .watch, .elections, .latency, .chaos, .members, .clients, .registry, .leases, .log, .access,
         .incidents, .clusters,
     ]
     /// For `? 8 more views`, or for `[% Kubernetes]`.
