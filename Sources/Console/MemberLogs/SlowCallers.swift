@@ -25,15 +25,10 @@ package struct SlowCallers: Sendable {
     package mutating func add(_ lines: [LogLine]) {
         for line in lines where line.source != nil {
             hasLog = true
-            guard line.text.hasPrefix("request stats") else { continue }
-            let fields = line.text.split(separator: "  ")
-            func value(_ name: String) -> Substring? {
-                fields.first { $0.hasPrefix(name + "=") }?.dropFirst(name.count + 1)
-            }
-            guard let remote = value("remote") else { continue }
+            guard let remote = line.requestField("remote") else { continue }
             let host = String(remote[..<(remote.lastIndex(of: ":") ?? remote.endIndex)])
-            let method = String(value("response type")?.split(separator: "/").last ?? "")
-            let time = value("time spent").flatMap { TimeSpan(goDuration: String($0)) }
+            let method = String(line.requestField("response type")?.split(separator: "/").last ?? "")
+            let time: TimeSpan? = line.callTime
             add(
                 Caller(
                     host: host, method: method, count: 1, slowestMilliseconds: time?.milliseconds ?? 0, lastAt: line.at)
@@ -49,5 +44,20 @@ package struct SlowCallers: Sendable {
         callers[index].count += 1
         callers[index].slowestMilliseconds = max(callers[index].slowestMilliseconds, new.slowestMilliseconds)
         callers[index].lastAt = max(callers[index].lastAt, new.lastAt)
+    }
+}
+
+extension LogLine {
+    /// A field of the line "request stats".
+    fileprivate func requestField(_ name: String) -> Substring? {
+        guard text.hasPrefix("request stats") else { return nil }
+        return text.split(separator: "  ").first { $0.hasPrefix(name + "=") }?.dropFirst(name.count + 1)
+    }
+
+    /// The time of the slow call that the line reports. The reads of a console do not count.
+    package var callTime: TimeSpan? {
+        if let trace { return trace.isProbe || trace.kind == .other ? nil : trace.duration }
+        guard let time = requestField("time spent"), !text.contains("quarterdeck/") else { return nil }
+        return TimeSpan(goDuration: String(time))
     }
 }

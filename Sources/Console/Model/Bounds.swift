@@ -280,6 +280,7 @@ extension DataEvent {
         case .logs(let lines): .logs(lines.map(\.bounded))
         case .alerts(let news): .alerts(AlertNews(active: news.active.map(\.bounded)))
         case .writes(let sample): .writes(sample.bounded)
+        case .harm(let accounts): .harm(accounts.map(\.bounded))
         case .measured(let measurements): .measured(measurements.bounded)
         case .stalledReads(let reads): .stalledReads(reads.map { StalledRead(node: $0.node, askedAt: $0.askedAt.bounded) })
         case .scenario(let progress):

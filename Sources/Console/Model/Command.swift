@@ -176,6 +176,10 @@ public indirect enum DataEvent: Sendable {
     /// The time before this console was opened, from a recorder. It fills the graphs.
     case recentPast([RecordedEvent])
     case report(Report.Topic, Report)
+    /// The accounts that are new or have changed, for recordings.
+    case harm([HarmAccount])
+    /// A fault that is over as soon as it has begun, and so is never among `faults`.
+    case momentaryFault(ActiveFault)
     case names(RequestID, NameResponse)
     case preview(PreviewNews)
     /// `value` and `failure` both nil: the key does not exist (at that revision).

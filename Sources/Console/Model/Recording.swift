@@ -3,8 +3,8 @@ import Base
 /// A recorded session, as the lines of its file: a header, then each event with its time. The app reads and writes the file. This is its content.
 public struct RecordingHeader: Hashable, Codable, Sendable {
     public static let formatName = "quarterdeck recording"
-    /// 2 adds the lines and entries that only `quarterdeck record` writes, 3 its `Measurements`, and 4 its `Facts`.
-    public static let newestVersion = 4
+    /// 2 adds the lines and entries that only `quarterdeck record` writes, 3 its `Measurements`, 4 its `Facts`, and 5 the `HarmAccount`s.
+    public static let newestVersion = 5
 
     public var format: String
     public var version: Int
@@ -15,6 +15,8 @@ public struct RecordingHeader: Hashable, Codable, Sendable {
     public var cluster: ClusterState
     /// The names of the logs that the recorder read. nil: a console made this recording.
     public var logs: [String]?
+    /// True for the memory of a console, which has a recorder's lines but not its timed reads. Otherwise nil.
+    package var isOfConsole: Bool?
     /// Added when the recorder has finished the file.
     public var summary: RecordingSummary?
 
@@ -43,7 +45,7 @@ public struct RecordedEvent: Sendable {
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
-        case clients, measured, timings, frames, time
+        case clients, measured, timings, frames, time, harm
     }
 
     private static func kind(of event: DataEvent) -> Kind? {
@@ -68,6 +70,7 @@ public struct RecordedEvent: Sendable {
         case .timings: .timings
         case .frames: .frames
         case .time: .time
+        case .harm: .harm
         case .clients(let news): news.recorded == nil ? nil : .clients
         default: nil
         }
@@ -106,6 +109,7 @@ extension RecordedEvent: Codable {
         case .timings: .timings(try line.decode([MemberTiming].self, forKey: kind))
         case .frames: .frames(try line.decode([NodeFrame].self, forKey: kind))
         case .time: .time(try line.decode(ClusterTime.self, forKey: kind))
+        case .harm: .harm(try line.decode([HarmAccount].self, forKey: kind))
         case .t: preconditionFailure("not a kind")
         }
         // The file may come from anywhere.
@@ -138,6 +142,7 @@ extension RecordedEvent: Codable {
         case .timings(let reads): try line.encode(reads, forKey: kind)
         case .frames(let frames): try line.encode(frames, forKey: kind)
         case .time(let time): try line.encode(time, forKey: kind)
+        case .harm(let accounts): try line.encode(accounts, forKey: kind)
         default: break
         }
     }

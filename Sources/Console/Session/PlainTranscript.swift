@@ -5,7 +5,7 @@ import QuarterdeckMonitoring
 struct PlainTranscript {
     typealias Line = (text: String, at: Moment)
 
-    private var knowledge = ClusterKnowledge(keepsSteps: false)
+    private var knowledge = ClusterKnowledge()
     private var printed = PrintedEvents()
     private var summary = ""
     private var isConnected = true

@@ -189,7 +189,7 @@ private struct Trial {
         let later = ClientImpact(
             trial.book.programs[0], during: loss...loss.later(by: .seconds(1)), recovery: loss, now: trial.now)
         #expect(later.absence == nil)
-        #expect(!later.isHarmed)
+        #expect(later.outcome < .delayed && later.waited == .zero)
     }
 
     @Test func aProgramWhoseLedgerIsLostIsAbsentOnlyWhileOtherLedgersAnswer() {

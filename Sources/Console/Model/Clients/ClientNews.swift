@@ -22,8 +22,8 @@ public enum ClientNews: Hashable, Codable, Sendable {
                 for program in reports[report].programs.indices { reports[report].programs[program].dropValues() }
             }
             return .reports(reports)
-        case .lost, .findings: return self
-        case .authors, .noLedger, .outside: return nil
+        case .lost, .findings, .authors: return self
+        case .noLedger, .outside: return nil
         }
     }
 }

@@ -70,6 +70,8 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
     package var changes: [ClusterChange]?
     /// The console's problems, by their start. nil: not recorded.
     package var problems: [ProblemEpisode]?
+    /// The newest form of each account with client statistics, by their start. nil: none, or not recorded.
+    package var accounts: [HarmAccount]?
 
     package init(start: Moment, end: Moment) { (self.start, self.end) = (start, end) }
 
@@ -78,6 +80,7 @@ public struct RecordingSummary: Hashable, Codable, Sendable {
         (result.findings, result.sizes, result.writes) = (findings.map(\.bounded), sizes.map(\.bounded), writes.bounded)
         result.changes = changes?.map(\.bounded)
         result.problems = problems?.map(\.bounded)
+        result.accounts = accounts?.map(\.bounded)
         result.firstMarks = firstMarks?.mapValues(\.bounded)
         result.lastMarks = lastMarks?.mapValues(\.bounded)
         return result

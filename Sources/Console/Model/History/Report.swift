@@ -6,15 +6,18 @@ public struct Report: Hashable, Sendable {
         /// The incident at or near this moment.
         case moment(Moment)
         case space
-        /// The changes, counters and log lines of the last minutes, as the console itself has seen them.
+        /// The latest faults or incident, or else the last minutes.
         case now
     }
 
     public struct Section: Hashable, Sendable {
         public var title: String
         public var lines: [String]
+        /// The lines of a command for the shell, which follow the others. None begins with a backtick.
+        public var code: [String]
 
-        package init(_ title: String, _ lines: [String]) {
+        package init(_ title: String, _ lines: [String], code: [String] = []) {
+            self.code = code.map { ForeignText.masked($0) }
             self.title = title
             self.lines = lines.map { ForeignText.masked($0) }
         }
@@ -33,7 +36,10 @@ public struct Report: Hashable, Sendable {
     }
 
     package var markdown: String {
-        let parts = sections.map { section in "## \(section.title)\n\n" + section.lines.map { "- \(Report.escaped($0))\n" }.joined() }
+        let parts: [String] = sections.map { section in
+            let code: String = section.code.isEmpty ? "" : "\n```sh\n\(section.code.joined(separator: "\n"))\n```\n"
+            return "## \(section.title)\n\n" + section.lines.map { "- \(Report.escaped($0))\n" }.joined() + code
+        }
         return (["# \(Report.escaped(title))\n", Report.escaped(summary) + "\n"] + parts).joined(separator: "\n")
     }
 

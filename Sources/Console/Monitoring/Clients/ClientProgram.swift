@@ -131,6 +131,7 @@ package struct ClientProgram: Sendable {
                 time.nodeTime(from: start, to: now) < Self.shortestLag
             else { continue }
             (report.watches[index].behindSince, report.watches[index].behindRevisions) = (0, 0)
+            report.watches[index].behindEvents = nil
         }
     }
 

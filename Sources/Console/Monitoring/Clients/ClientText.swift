@@ -116,8 +116,7 @@ package enum ClientText {
         }
         let open = program.openWatches
         for watch in open.filter({ $0.lagStart != nil }) + open.filter({ $0.lagStart == nil }) {
-            let revisions = Format.plural(Int64(watch.behindRevisions), "revision")
-            let lag = watch.lagStart.map { ", \(age($0)) and \(revisions) behind" }
+            let lag = watch.lagStart.map { ", \(age($0)) and \(watch.lagText) behind" }
             let facts = "on \(name(watch.member)), \(Format.plural(Int64(watch.events), "event"))"
             let text = "\(range(watch.key, watch.rangeEnd))  \(facts)" + (lag ?? "")
             lines.append(Detail(topic: "watch", text: text, isTrouble: lag != nil))
@@ -191,5 +190,12 @@ package enum ClientText {
         guard !known.isEmpty else { return "no process matches yet: no program has called the cluster" }
         let hint = Spelling.nearest(to: word, in: known).map { "did you mean \($0)?" }
         return "no process matches yet: " + (hint ?? "the callers so far are \(known.joined(separator: ", "))")
+    }
+}
+
+extension WatchReport {
+    /// `3 changes`. An earlier version counts the revisions of all keys.
+    var lagText: String {
+        behindEvents.map { Format.plural(Int64($0), "change") } ?? Format.plural(Int64(behindRevisions), "revision")
     }
 }

@@ -97,8 +97,7 @@ extension ClientProgram {
         for watch in openWatches {
             guard let start = watch.lagStart, time.nodeTime(from: start, to: now) >= Self.watchLag else { continue }
             let range = ClientText.range(watch.key, watch.rangeEnd)
-            let count = Format.plural(Int64(watch.behindRevisions), "revision")
-            add(.laggingWatch, of: range, "is \(age(start)) behind on \(range)", ": its watch lags by \(count)")
+            add(.laggingWatch, of: range, "is \(age(start)) behind on \(range)", ": its watch lacks \(watch.lagText)")
         }
         if report.refusedLogins >= 5, now.since(report.lastRefusedLogin) < .seconds(30) {
             add(

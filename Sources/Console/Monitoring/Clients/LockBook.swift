@@ -56,6 +56,7 @@ package struct LockTakeover: Hashable, Sendable {
     package let number: Int
     package let lock: Key
     package let at: Moment
+    let loser: ProgramSource
     let from: String
     let to: String
     /// The time from the end of the old holder's key to the new holder's start.
@@ -223,7 +224,8 @@ package struct LockBook: Sendable {
         }
         takeovers.append(
             LockTakeover(
-                number: (takeovers.last?.number ?? 0) + 1, lock: name, at: start, from: label(last), to: label(holder),
+                number: (takeovers.last?.number ?? 0) + 1, lock: name, at: start, loser: last.program,
+                from: label(last), to: label(holder),
                 gap: time.nodeTime(from: end, to: start), isGapBound: release == nil && start > end,
                 hasExpired: hasExpired)
         )

@@ -11,6 +11,7 @@ package struct ClusterKnowledge: Sendable {
     @Boxed package var cluster: ClusterState
     @Boxed package var elections: ElectionHistory
     @Boxed package var clients = ClientBook()
+    @Boxed package private(set) var harm = HarmBook()
     /// Oldest first.
     package var faults: [ActiveFault] = []
     /// False: only events make the cluster unsettled, and writes do not.
@@ -37,8 +38,8 @@ package struct ClusterKnowledge: Sendable {
     }
 
     /// Knows nothing yet.
-    package init(keepsSteps: Bool = true) {
-        self.init(ClusterState(name: "", kind: .attached), at: .distantPast, keepsSteps: keepsSteps)
+    package init() {
+        self.init(ClusterState(name: "", kind: .attached), at: .distantPast, keepsSteps: true)
     }
 
     package func verdict(at now: Moment) -> ClusterVerdict { cluster.verdict(at: now, faults: faults.map(\.fault)) }
@@ -108,15 +109,23 @@ package struct ClusterKnowledge: Sendable {
         case .remarks(let remarks): elections.add(remarks)
         case .samples(let samples): for sample in samples { elections.add(sample) }
         case .frames(let frames): elections.add(frames)
-        case .logs(let lines): elections.add(lines)
+        case .logs(let lines):
+            elections.add(lines)
+            harm.add(lines)
+        case .metrics(let samples): harm.add(samples)
+        case .momentaryFault(let fault): harm.add(fault, scene(at: now), lasts: false)
+        case .harm(let accounts): if !clients.hasLedger { harm.adopt(accounts) }
         case .canary(let writes): elections.add(writes)
         case .canaryCheck(let check): elections.check { $0.add(check, at: now) }
         case .workload(let sample): elections.check { $0.add(sample) }
-        case .faults(let active): apply(.faults(active), at: now)
+        case .faults(let active):
+            apply(.faults(active), at: now)
+            harm.follow(scene(at: now))
         case .time(let time): apply(.time(time), at: now)
         case .clients(let news):
             let known = clients.locks.takeovers.last?.number ?? 0
             clients.hear(news)
+            if case .findings(let findings) = news { harm.add(findings) }
             for takeover in clients.locks.takeovers where takeover.number > known {
                 journal.addFinal(.note(takeover.texts[0], isBad: false), at: takeover.at)
             }
@@ -124,6 +133,22 @@ package struct ClusterKnowledge: Sendable {
         }
         // Only the observer changes the record of an announced election.
         elections.changedSince = nil
+        switch event {
+        case .cluster, .events, .faults, .clients, .momentaryFault, .raft: reviewHarm(at: now)
+        default: break
+        }
+    }
+
+    private func scene(at now: Moment) -> HarmBook.Scene {
+        HarmBook.Scene(cluster: cluster, elections: elections, clients: clients, faults: faults, now: now)
+    }
+
+    /// Brings the accounts up to a time. An account that has ended becomes an event for each harmed program.
+    package mutating func reviewHarm(at now: Moment) {
+        harm.review(scene(at: now))
+        for line in harm.takeEnded().flatMap({ $0.lines.prefix(10) }) {
+            journal.addFinal(.note(line, isBad: false), at: now)
+        }
     }
 
     /// Takes the elections of the time before this value began, from one that has followed a recording.

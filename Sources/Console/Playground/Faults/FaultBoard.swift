@@ -19,6 +19,8 @@ package actor FaultBoard: FaultControl {
         case faults([ActiveFault])
         /// An event for a fault that its nodes do not show by themselves. (Dead, paused and cut-off nodes do.)
         case event(ClusterEvent.Kind)
+        /// A fault that happens once has struck.
+        case momentary(ActiveFault)
         /// This node will end, at a request.
         case willEnd(MemberID)
     }
@@ -78,6 +80,7 @@ package actor FaultBoard: FaultControl {
     package func add(_ fault: Fault, milliseconds: Int64? = nil, by: String = "you") async throws -> String {
         if let reason = host.faultSupport.reason(fault.kind) { throw NodeHostError(reason) }
         try check(fault)
+        let momentary = ActiveFault(id: 0, fault: fault, since: Clock.now(), by: by)
         if case .client(let client) = fault, client.effect == .reset {
             let count = await host.clients?.reset(coveredBy: client) ?? 0
             guard count > 0 else {
@@ -85,12 +88,14 @@ package actor FaultBoard: FaultControl {
                 let subject = none ?? "\(FaultText.programs(namedBy: client.name)) has no"
                 throw NodeHostError("\(subject) connection now\(remark(on: fault))")
             }
+            report(.momentary(momentary))
             let connections = Format.plural(Int64(count), "connection")
             report(.event(.note("\(line(fault)) by \(by): \(connections) reset", isBad: true)))
             return line(fault)
         }
         if case .data(let once) = fault, once.verb == nil {
             let text = line(fault) + (try await begin(once).map { ": " + $0 } ?? "")
+            report(.momentary(momentary))
             report(.event(.note("\(text), by \(by)", isBad: false)))
             return text
         }

@@ -24,6 +24,7 @@ struct FaultCommands: SessionPart {
         board = FaultBoard(host: host, data: data, memberSteps: steps, in: context.tasks) { news in
             switch news {
             case .faults(let active): mailbox.post(.faults(active))
+            case .momentary(let fault): mailbox.post(.momentaryFault(fault))
             case .event(let kind): mailbox.publish(.event(kind))
             case .willEnd(let node): mailbox.publish(.nodeWillEnd(node))
             }
