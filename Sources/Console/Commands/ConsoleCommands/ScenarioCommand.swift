@@ -48,6 +48,8 @@ package struct ScenarioCommand: ParsableCommand {
     var mayRunCommands = false
     @Flag(exclusivity: .chooseLast) var failover: FailoverFlag = .failLikeEtcd
     @OptionGroup var console: ConsoleFlags
+    @Argument(parsing: .postTerminator, help: "After --, your program. It runs against the scenario's cluster.")
+    var command: [String] = []
 
     /// Of a file that cannot be used, and of a scenario that these nodes cannot play.
     static let badFile: Int32 = 2
@@ -65,15 +67,16 @@ package struct ScenarioCommand: ParsableCommand {
     package func run() throws {
         let library = ScenarioLibrary()
         if list { return show(library) }
-        let played: Scenario
+        var played: Scenario
         do { played = try library.scenario(scenario!) } catch { throw CommandFailure(description: error.description, status: ScenarioCommand.badFile) }
         if check {
             let lines = [played.title, played.description, "\(played.nodes) nodes, \(played.steps.count) steps"]
             return Say.out(lines.filter { !$0.isEmpty }.joined(separator: "\n"))
         }
+        if !command.isEmpty { played.add(program: try ForegroundCommand.resolve(afterAssignments: command)) }
         var options = played.playground(engine: engine)
         options.basePort = basePort
-        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands)
+        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands || !command.isEmpty)
         options.failsLikeEtcd = failover == .failLikeEtcd
         if screen { return try PlaygroundCommand.open(options, console: console, scenario: played) }
         try ScenarioCommand.play(played, options, json: json, record: console.record)
@@ -120,6 +123,7 @@ package struct ScenarioCommand: ParsableCommand {
         let runner = ScenarioRunner(scenario, on: stage, engine: host.engine ?? "embedded") { news in
             // Only the recording listens.
             if case .progress(let progress) = news { mailbox.post(.scenario(progress)) }
+            if case .output(let line) = news { StandardStream.error.write(TerminalText.visible("program | \(line)\n")) }
             if !isQuiet, let line = ScenarioCommand.line(news) { ScenarioCommand.say(line) }
         }
         let result = Mutex<ScenarioReport?>(nil)
@@ -147,6 +151,8 @@ package struct ScenarioCommand: ParsableCommand {
             }
         }
         guard let report = result.withLock({ $0 }) else { throw CommandFailure(description: "\(scenario.name): no result") }
+        let harmed = report.programs.filter { $0.outcome >= .delayed }.map { "\($0.after): \($0.text)\n" }
+        if !json, !scenario.isLesson, !harmed.isEmpty { ScenarioCommand.say("\n" + harmed.joined()) }
         ScenarioCommand.say(json ? report.json + "\n" : scenario.isLesson ? "\n\(report.outcome.rawValue): \(scenario.pages.count) steps\n" : "\n\(report.summary)\n")
         if report.outcome == .failed { Say.complain("\(scenario.name): \(report.failure ?? "failed")") }
         switch report.outcome {
@@ -160,7 +166,7 @@ package struct ScenarioCommand: ParsableCommand {
 
     private static func line(_ news: ScenarioRunner.News) -> String? {
         switch news {
-        case .progress: return nil
+        case .progress, .output: return nil
         case .caption(let text): return "\n  \(text)\n"
         case .step(let step):
             guard step.action != "say", !step.detail.isEmpty else { return nil }

@@ -149,7 +149,7 @@ extension ScenarioRunner {
         return (command, ["$ " + script.split(whereSeparator: \.isNewline).joined(separator: "; ")])
     }
 
-    private func command(_ line: CtlLine) async throws -> (LessonProcesses.Command, shown: [String]) {
+    func command(_ line: CtlLine) async throws -> (LessonProcesses.Command, shown: [String]) {
         if line.isShell { return try await shellCommand(line) }
         let words = try await words(of: line), folder = try processes.folder()
         // Again, since a placeholder may have brought a flag.

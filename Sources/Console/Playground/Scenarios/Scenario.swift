@@ -63,6 +63,8 @@ package struct Scenario: Hashable, Sendable {
         /// Keeps a text, with its placeholders filled in now, for later steps.
         case note([Note])
         case ctl(CtlLine)
+        /// Starts the user's program, and waits for its first call. Only the command line adds this step.
+        case program([String])
         /// Kills the background command of this name.
         case end(String)
         case spare(Spare)
@@ -128,5 +130,14 @@ package struct Scenario: Hashable, Sendable {
         case writesSucceed(Bool)
         case snapshotsInstalled(atLeast: Int)
         case failedOperations(atMost: Int)
+        case programsRecovered(Bool)
+        /// The longest wait, silence or lag of a watch that a fault has caused.
+        case programWait(atMostMilliseconds: Int64)
+    }
+
+    /// Starts a program before the first step that does more than to choose the leader.
+    package mutating func add(program command: [String]) {
+        let place = steps.firstIndex { if case .lead = $0.action { false } else { true } } ?? steps.count
+        steps.insert(Step(say: nil, action: .program(command), line: steps.first?.line ?? 1), at: place)
     }
 }

@@ -23,6 +23,9 @@ package final class ScenarioLog: Sendable {
         package var trouble: String?
 
         package var elections: ElectionHistory { knowledge.elections }
+        package var accounts: [HarmAccount] { knowledge.harm.accounts }
+        /// A program other than a console has called the cluster.
+        var hasCaller: Bool { knowledge.clients.programs.contains { !$0.isObserver && $0.report.callCount > 0 } }
         /// The times without a leader, in milliseconds.
         package var leaderless: [Int64] { elections.vacancies(at: Clock.now()).map(\.milliseconds) }
         package var verdicts: [ConsistencyVerdict] { pastLoads + [load].compactMap { $0 } }
@@ -73,7 +76,7 @@ extension DataEvent {
     /// A scenario does not need the frames and writes, which would take most of the memory.
     fileprivate var isAboutElections: Bool {
         switch self {
-        case .cluster, .faults, .samples, .raft, .events: true
+        case .cluster, .faults, .samples, .raft, .events, .clients, .momentaryFault: true
         default: false
         }
     }

@@ -363,6 +363,7 @@ package struct ScenarioParser {
     private static let expectations = [
         "lost acknowledged writes", "consistency", "elections", "elections at most", "elections at least", "writes resumed within", "write gap at most", "leaderless at most", "leader unchanged",
         "term unchanged", "leader", "all members equal", "running nodes", "writes succeed", "snapshots installed at least", "failed operations at most",
+        "programs recovered", "program wait at most",
     ]
 
     private func expectations(_ node: YAMLNode, _ what: String) throws(ScenarioFailure) -> [Scenario.Expectation] {
@@ -390,6 +391,8 @@ package struct ScenarioParser {
             case "running nodes": found.append(.running(try number(value, what, 0...7)))
             case "writes succeed": found.append(.writesSucceed(try flag(value, what)))
             case "snapshots installed at least": found.append(.snapshotsInstalled(atLeast: try number(value, what, many)))
+            case "programs recovered": found.append(.programsRecovered(try flag(value, what)))
+            case "program wait at most": found.append(.programWait(atMostMilliseconds: try duration(value, what)))
             default: found.append(.failedOperations(atMost: try number(value, what, many)))
             }
         }

@@ -73,6 +73,8 @@ package struct ScenarioReport: Codable, Sendable {
     package var load: Load
     /// Violations that the consistency checks found. Empty: consistent.
     package var violations: [String]
+    /// What each program suffered from each fault.
+    package var programs: [ProgramHarm.Row] = []
 
     package var json: String {
         let encoder = JSONEncoder()
@@ -128,6 +130,7 @@ package enum ScenarioText {
         case .reveal: "reveal"
         case .note: "note"
         case .ctl(let line): line.isShell ? "run" : "ctl"
+        case .program: "start"
         case .end: "end"
         case .spare: "spare"
         case .simulate: "simulate"

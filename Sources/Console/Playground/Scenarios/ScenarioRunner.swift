@@ -12,6 +12,8 @@ package final class ScenarioRunner: Sendable {
         /// A new caption.
         case caption(String)
         case step(ScenarioReport.Step)
+        /// A line that the user's program has printed.
+        case output(String)
     }
 
     /// The reason why a step could not be carried out.
@@ -26,7 +28,7 @@ package final class ScenarioRunner: Sendable {
     /// nil: no person reads along, and nothing waits for a key.
     let reader: LessonReader?
     let processes = LessonProcesses()
-    private let report: @Sendable (News) -> Void
+    let report: @Sendable (News) -> Void
     let state = Mutex(State())
 
     struct State {
@@ -400,6 +402,7 @@ package final class ScenarioRunner: Sendable {
         case .ask(let question): return try await ask(question)
         case .reveal(let answer): return try await reveal(answer)
         case .ctl(let line): return try await perform(line)
+        case .program(let command): return try await start(program: command)
         case .note(let notes):
             for note in notes {
                 let text = try await expanded(note.text)
@@ -602,6 +605,12 @@ package final class ScenarioRunner: Sendable {
         case .snapshotsInstalled(let least):
             let count = log.facts.snapshotsInstalled
             return result("snapshots installed", "at least \(least)", "\(count)", count >= least)
+        case .programsRecovered(let wanted):
+            let (isRecovered, found) = try await recovery()
+            return result("programs recovered", yes(wanted), found, isRecovered == wanted)
+        case .programWait(let most):
+            let (longest, found) = longestProgramWait
+            return result("program wait", "at most \(ScenarioText.milliseconds(most))", found, longest.map { $0 <= most } ?? false)
         case .failedOperations(let most):
             let facts = log.facts
             let count = facts.failedOperations + facts.canary.failed
@@ -658,6 +667,6 @@ package final class ScenarioRunner: Sendable {
                           confirmed: facts.canaryCheck.confirmed, lost: facts.canaryCheck.lost),
             load: .init(acknowledgedWrites: facts.acknowledgedWrites, confirmedWrites: verdicts.reduce(0) { $0 + $1.confirmedWrites }, unknownWrites: verdicts.reduce(0) { $0 + $1.unknownWrites },
                         checkedReads: verdicts.reduce(0) { $0 + $1.checkedReads }, failedOperations: facts.failedOperations),
-            violations: facts.violations)
+            violations: facts.violations, programs: facts.accounts.flatMap(\.rows))
     }
 }

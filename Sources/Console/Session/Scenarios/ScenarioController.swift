@@ -66,7 +66,7 @@ package final class ScenarioController: Sendable {
                 guard let session, !isLesson else { return }
                 switch news {
                 case .progress(let progress): session.mailbox.post(.scenario(progress))
-                case .caption: break
+                case .caption, .output: break
                 case .step(let step):
                     if step.failed { session.mailbox.publish(.event(.note("scenario \(scenario.name): \(step.detail)", isBad: true))) }
                 }
