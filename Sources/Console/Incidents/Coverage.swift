@@ -54,7 +54,10 @@ struct Coverage {
     }
 
     /// The time within which the recorder's own reads count as answered. nil: it made none.
-    var readLimit: String? { header.logs == nil || states.isEmpty ? nil : hasTimedReads ? "half a second" : "a second" }
+    var readLimit: String? {
+        guard header.logs != nil, header.isOfConsole != true, !states.isEmpty else { return nil }
+        return hasTimedReads ? "half a second" : "a second"
+    }
 
     // MARK: Ruled out
 

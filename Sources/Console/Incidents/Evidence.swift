@@ -40,15 +40,27 @@ struct Evidence {
     private(set) var spells: [Spell] = []
     /// As the console has them in a replay.
     let history: ElectionHistory
+    /// Oldest first.
+    let accounts: [HarmAccount]
     private var leaders: [(at: Moment, name: String)] = []
     /// The times in which the recorder timed its reads.
     private var timed = SpanSet()
 
-    init(_ events: [RecordedEvent], findings: [Finding]) {
+    /// - Parameter hasTimedReads: a recorder has written the lines.
+    init(_ events: [RecordedEvent], findings: [Finding], hasTimedReads: Bool = true) {
         self.findings = findings
         var knowledge = ClusterKnowledge()
         for recorded in events { knowledge.apply(.published(recorded.event), at: recorded.at) }
         history = knowledge.elections
+        var accounts: [HarmAccount] = knowledge.harm.accounts
+        // The session that wrote these has seen more than the lines of this time.
+        for case .harm(let stored) in events.map(\.event) {
+            for account in stored {
+                accounts.removeAll { $0.start.since(account.start).magnitude <= .seconds(3) }
+                accounts.update(account)
+            }
+        }
+        self.accounts = accounts
         var names: [MemberID: String] = [:]
         for recorded in events {
             guard case .cluster(let state) = recorded.event, !state.members.isEmpty else { continue }
@@ -70,7 +82,7 @@ struct Evidence {
                     if let member = names[sample.node] { samples.append(Sample(member: member, metrics: sample)) }
                 }
             case .measured(let measured):
-                timed.append(line.widened(before: 6_000, after: 6_000))
+                if hasTimedReads { timed.append(line.widened(before: 6_000, after: 6_000)) }
                 for read in measured.slowReads ?? [] { reads[names[read.node] ?? "", default: []].append(read) }
                 for echo in measured.echoes ?? [] { echoes[names[echo.node] ?? "", default: []].append(echo) }
                 loads += measured.loads ?? []

@@ -1,7 +1,7 @@
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
-/// The page about one moment. The console's problem, the harm and the three lists come first, and then the causes.
+/// The page about one moment. The console's problem and the harm come first, then the causes, and last the three lists.
 struct IncidentReport {
     /// A cause is looked for this long before the first finding, and measurements may come this long after the last.
     private static let marginMilliseconds: Int64 = 15_000
@@ -17,7 +17,9 @@ struct IncidentReport {
     let incident: Incident?
     let diagnosis: Diagnosis?
     let elections: [ReportDocument.ElectionRow]
-    /// The console's worst problem during the incident.
+    /// Those of the incident's time.
+    let accounts: [HarmAccount]
+    /// The console's worst problem during the incident, unless that is the absence of a member that has returned.
     private let problem: ProblemEpisode?
     /// The time that the page is about.
     private let span: ClosedRange<Moment>
@@ -45,14 +47,22 @@ struct IncidentReport {
         self.incident = incident
         self.span = span
         let problem = incident.flatMap { history.problem(of: $0) }
-        self.problem = problem
+        // The advice for an absent member would harm one that is back.
+        let isBack: Bool =
+            problem?.isOver == true
+            && own.contains {
+                [.down, .silent, .cutOff].contains($0.kind) && $0.isOver && $0.member != nil && $0.member == problem?.subject
+            }
+        self.problem = isBack ? nil : problem
         // An incident that only the console has detected has one finding, which is not stored.
         let derived = Array(own.subtracting(all))
         findings = (all.filter { $0.touches(span) || own.contains($0) } + derived).byStart
         let changes = history.summaries.flatMap { $0.changes ?? [] }
         let facts = FactLists(events.facts, older: changes, during: span, core: incident?.onset)
         self.facts = facts
-        let evidence = Evidence(events, findings: all)
+        let evidence = Evidence(events, findings: all, hasTimedReads: history.header.isOfConsole != true)
+        let core: TimeRange = incident?.onset.widened(before: 3_000, after: 3_000) ?? span
+        accounts = evidence.accounts.filter { $0.span.overlaps(core) }
         diagnosis = incident.map { Diagnosis(of: $0, evidence, oddities: facts.oddities(beside: all), problem: problem) }
         // An election at the end of a gap has two findings.
         let numbers = Set(findings.of(.election).compactMap { evidence.election($0)?.number })
@@ -79,14 +89,14 @@ struct IncidentReport {
         let lists = lists
         return Report(
             title: title(incident.start), summary: opening(incident, diagnosis),
-            sections: lists.first + [
-                .init("Cause", [conclusion].compactMap(\.self)),
-                .init("Other causes", others), .init("What clients felt", felt), .init("Time line", timeLine),
+            sections: [
+                .init("What clients felt", felt), .init("Cause", [conclusion].compactMap(\.self)),
+                .init("Other causes", others), .init("Keys that changed", accounts.flatMap { $0.keys ?? [] }),
+                .init("Time line", timeLine),
                 .init("Evidence", evidence.count < timeLine.count ? lines(evidence) : []),
                 .init("Ruled out", ruledOut.map(\.line)), .init("Will it happen again?", outlook(incident)),
-                .init("What to do", advice(suspects)),
-                lists.more, .init("Not seen", notSeen(at: incident.onset)),
-            ])
+                .init("What to do", advice(suspects)), .init("Not seen", notSeen(at: incident.onset)),
+            ] + lists.first + [lists.more])
     }
 
     /// The first cause with its evidence. nil: there was no incident.
@@ -123,6 +133,9 @@ struct IncidentReport {
         var sentences: [String] = []
         if let problem { sentences = [problem.cause, problem.remedy] }
         sentences.append(harm(of: incident))
+        let worst: ProgramHarm? = accounts.flatMap(\.programs).max { $0.severity < $1.severity }
+        if let worst, worst.isHarmed { sentences.insert(worst.fact, at: 0) }
+        sentences += accounts.compactMap(\.outside).filter(\.hasHarm).prefix(1).map { $0.texts[0] }
         if first.attribution.cause == .unknown {
             sentences += first.details
         } else if first.question == nil, "\(first.fact)." != incident.main.text.asSentence {
@@ -160,13 +173,13 @@ struct IncidentReport {
             + (rest > 0 ? ["\(rest) more: quarterdeck replay shows them"] : [])
     }
 
-    private func title(_ moment: Moment) -> String {
-        let hours = zone.offsetSeconds(at: moment) == 0 ? "" : Format.offset(moment, zone: zone)
-        return "\(history.header.cluster.name), \(Format.dayAndClock(moment, zone: zone)) UTC\(hours)"
-    }
+    private func title(_ moment: Moment) -> String { history.title(at: moment, zone: zone) }
 
     /// With the day, if that is another one than the page's.
-    private func time(_ other: Moment) -> String { Format.time(other, besides: incident?.start ?? moment, zone: zone) }
+    private func time(_ other: Moment) -> String {
+        let isSameDay = Format.day(other, zone: zone) == Format.day(incident?.start ?? moment, zone: zone)
+        return isSameDay ? Format.clock(other, zone: zone) : Format.dayAndClock(other, zone: zone)
+    }
 
     private func times(_ finding: Finding) -> String {
         if !finding.isOver { return "\(time(finding.from)) to at least \(time(finding.until))" }
@@ -187,20 +200,20 @@ struct IncidentReport {
     }
 
     private var felt: [String] {
+        let programs: [String] = accounts.flatMap { FaultPage.lines(of: $0.programs) }
+        guard programs.isEmpty else { return programs }
         // The time line also has the harm of other incidents nearby.
         let findings = findings.filter { !$0.isHarm || incident?.findings.contains($0) == true }
         var lines =
             findings.of(.noSpace).map { "Every put was refused, \(times($0))." }
             + findings.of(.corrupt).map { "Every write was refused, \(times($0))." }
         lines += findings.of(.noLeader).filter { $0.until.since($0.from) >= .seconds(1) || !$0.isOver }.map {
-            "Writes waited for a leader, \(times($0))."
+            "The cluster had no leader, \(times($0))."
         }
         let gaps = findings.of(.election).filter { $0.figure > 0 }
         if lines.isEmpty, !gaps.isEmpty {
-            lines.append(
-                "Writes waited for a leader for about "
-                    + "\(Format.span(milliseconds: gaps.reduce(0) { $0 + $1.figure } / 1_000))."
-            )
+            let length = Format.span(milliseconds: gaps.reduce(0) { $0 + $1.figure } / 1_000)
+            lines.append("The cluster committed no write for about \(length).")
         }
         lines += findings.of(.down).map {
             "Clients of \($0.member ?? "a member") had to use another member, \(times($0))."
@@ -236,6 +249,14 @@ struct IncidentReport {
             if count > 0 { lines.append("\(Format.plural(count, "request")) \(text).") }
         }
         lines += findings.of(.failedWrites, .refusedCalls).map(\.text.asSentence)
+        let outside: [OutsideHarm] = accounts.compactMap(\.outside)
+        lines += outside.flatMap(\.hangSentences)
+        lines += outside.compactMap(\.proof).map { "The members report that \($0)." }
+        if !gaps.isEmpty || !findings.of(.noLeader, .down, .silent, .cutOff).isEmpty {
+            lines.append(
+                "These are lower bounds, since the clients' own calls were not seen. A write that was passed to a lost "
+                    + "leader waits until its time limit, which is 7 s by default.")
+        }
         guard lines.isEmpty else { return lines }
         guard let limit = coverage.readLimit,
             !findings.contains(where: \.isBlindness),
@@ -300,11 +321,10 @@ struct IncidentReport {
             title: title(moment),
             summary: oddity.map { "No harm to clients was measured \(times). Most unusual: \($0.text)." }
                 ?? "The recording shows no trouble \(times).",
-            sections: lists.first + [
+            sections: [
                 .init("What clients felt", felt), .init("Time line", timeLine),
-                .init("Ruled out", ruledOut.map(\.line)), nearest, lists.more,
-                .init("Not seen", notSeen(at: covered.inner)),
-            ])
+                .init("Ruled out", ruledOut.map(\.line)), nearest, .init("Not seen", notSeen(at: covered.inner)),
+            ] + lists.first + [lists.more])
     }
 
     /// The time around the moment that has neither a gap nor an omission.

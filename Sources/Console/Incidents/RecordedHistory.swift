@@ -17,6 +17,8 @@ package struct RecordedHistory {
     /// Trouble, gaps and omissions, by their start.
     let findings: [Finding]
     let incidents: [Incident]
+    /// The faults of a playground, oldest first.
+    private let faultPages: [FaultPage]
     private let problems: [ProblemEpisode]
     private let blindness: Blindness
     /// The times of the files whose summaries do not have the console's problems.
@@ -34,6 +36,7 @@ package struct RecordedHistory {
         var timeline = ProblemTimeline()
         var marks: [String: RecordingSummary.Mark] = [:]
         var lastEnd: Moment?
+        var accounts: [HarmAccount] = []
         for summary in summaries {
             var gap = summary.findings.first { $0.kind == .gap && $0.from < summary.start }?.span
             // A damaged file leaves a gap, too. A console's recording has no lines while nothing changes.
@@ -41,8 +44,11 @@ package struct RecordedHistory {
                 list.add(Finding(.gap, nil, from: lastEnd, until: summary.start, Finding.unexplainedGap))
                 gap = lastEnd...summary.start
             }
+            // A playground stops and starts its nodes with the console.
+            if header.isOfConsole == true { marks = [:] }
             for finding in marks.events(until: summary.firstMarks ?? [:], across: gap) { list.add(finding) }
             for finding in summary.findings { list.add(finding) }
+            for account in summary.accounts ?? [] { accounts.update(account) }
             for episode in summary.problems ?? [] { timeline.add(episode) }
             if summary.lastMarks?.values.contains(where: { $0.leadingTerm != nil }) == true {
                 for name in marks.keys { marks[name]?.leadingTerm = nil }
@@ -57,6 +63,7 @@ package struct RecordedHistory {
         let older: [RecordingSummary] = summaries.filter { $0.problems == nil }
         olderFiles = SpanSet(older.map { $0.start...max($0.start, $0.end) })
         incidents = Incident.all(in: findings, problems: problems)
+        faultPages = FaultPage.all(in: accounts)
     }
 
     /// A recording that is in memory as a whole.
@@ -68,13 +75,34 @@ package struct RecordedHistory {
         summaries[0].start...summaries.map(\.end).reduce(summaries[0].start, max)
     }
 
-    /// The incidents, oldest first.
+    /// The incidents and the faults, oldest first. An incident that a fault explains has no row of its own.
     package var rows: [(title: String, span: ClosedRange<Moment>)] {
-        incidents.indices.map { index -> (title: String, span: ClosedRange<Moment>) in
+        let own: [Int] = incidents.indices.filter { faultPage(at: incidents[$0].start) == nil }
+        let rows = own.map { index -> (title: String, span: ClosedRange<Moment>) in
             let incident = incidents[index]
             let worst = problem(of: incident, mayReadLines: incidents.count - index <= Self.rereadLimit)
             return (title: worst?.title ?? incident.main.text, span: incident.start...incident.span.upperBound)
         }
+        return (rows + faultPages.map { ($0.title, $0.span) }).sorted { $0.span.lowerBound < $1.span.lowerBound }
+    }
+
+    /// The faults that were on at a time, or shortly before it.
+    func faultPage(at moment: Moment) -> FaultPage? {
+        faultPages.last { $0.span.widened(before: 2_000, after: Incident.lagMilliseconds).contains(moment) }
+    }
+
+    /// The page that is wanted for a time: that of its faults, or of the nearest ones if no incident is nearer.
+    func faultPage(near moment: Moment) -> FaultPage? {
+        if let page = faultPage(at: moment) { return page }
+        if let incident = incident(near: moment) { return faultPage(at: incident.start) }
+        let (limit, time) = (Self.nearMilliseconds, moment...moment)
+        return faultPages.last { $0.span.widened(before: limit, after: limit).overlaps(time) }
+    }
+
+    /// `demo, 2027-01-08 17:10:10 UTC`.
+    func title(at moment: Moment, zone: ZoneRules) -> String {
+        let hours = zone.offsetSeconds(at: moment) == 0 ? "" : Format.offset(moment, zone: zone)
+        return "\(header.cluster.name), \(Format.dayAndClock(moment, zone: zone)) UTC\(hours)"
     }
 
     /// The console's worst problem during the incident. For files of earlier versions it comes from their states.
@@ -106,13 +134,19 @@ package struct RecordedHistory {
         return RecordedPast(start: span.lowerBound, end: span.upperBound, folder: folder, incidents: list)
     }
 
-    /// The start of the newest incident. nil: there is none.
-    package var lastIncident: Moment? { incidents.last?.start }
+    /// The start of the newest incident or faults. nil: there is none.
+    package var lastIncident: Moment? {
+        let own: Incident? = incidents.last { faultPage(at: $0.start) == nil }
+        return [own?.start, faultPages.last?.span.lowerBound].compactMap(\.self).max()
+    }
 
     package func report(_ topic: Report.Topic, zone: ZoneRules) -> Report {
         switch topic {
-        case .moment(let moment): IncidentReport(self, around: moment, zone: zone).report
-        case .now: IncidentReport(self, around: span.upperBound, zone: zone).report
+        case .moment(let moment):
+            faultPage(near: moment).map {
+                $0.report(titled: title(at: $0.span.lowerBound, zone: zone), engine: header.cluster.engine, zone: zone)
+            } ?? IncidentReport(self, around: moment, zone: zone).report
+        case .now: report(.moment(lastIncident ?? span.upperBound), zone: zone)
         case .space: SpaceReport(self, zone: zone).report
         }
     }

@@ -83,25 +83,28 @@ package struct ReportDocument: Encodable {
     package var ruledOut: [Exclusion] = []
     package var gaps: [Gap] = []
     var elections: [ElectionRow] = []
+    var programs: [ProgramHarm.Row] = []
 
     package init(_ report: Report) {
         title = report.title
         summary = report.summary
-        sections = report.sections.map { Section(title: $0.title, lines: $0.lines) }
+        sections = report.sections.map { Section(title: $0.title, lines: $0.lines + $0.code) }
     }
 
     /// The page about the incident at or near a moment.
     package init(_ history: RecordedHistory, around moment: Moment, zone: ZoneRules) {
         let page = IncidentReport(history, around: moment, zone: zone)
-        self.init(page.report)
+        let (faults, explanation) = (history.faultPage(near: moment), page.report)
+        self.init(faults == nil ? explanation : history.report(.moment(moment), zone: zone))
         elections = page.elections
+        programs = (faults?.accounts ?? page.accounts).flatMap(\.rows)
         ruledOut = page.ruledOut.map { Exclusion(cause: $0.cause.rawValue, members: $0.members) }
         gaps = page.gaps.map {
             Gap(from: Format.iso($0.from), until: Format.iso($0.until), reason: $0.text, member: $0.member)
         }
         guard let incident = page.incident, let diagnosis = page.diagnosis else { return }
         opening = summary
-        summary = sections.first { $0.title == "Cause" }?.lines.first ?? summary
+        summary = explanation.sections.first { $0.title == "Cause" }?.lines.first ?? summary
         from = Format.iso(incident.start)
         until = Format.iso(incident.span.upperBound)
         causes = diagnosis.causes.map(NamedCause.init)

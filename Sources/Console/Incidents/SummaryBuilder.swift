@@ -22,6 +22,10 @@ package struct SummaryBuilder {
         reader.read(recorded)
         switch recorded.event {
         case .writes(let sample): result.writes.add(sample, limit: Self.prefixLimit)
+        case .harm(let accounts):
+            var all: [HarmAccount] = result.accounts.take() ?? []
+            for account in accounts where account.outside == nil { all.update(account) }
+            result.accounts = all.isEmpty ? nil : all
         case .measured(let measured):
             guard let fresh = measured.facts?.changes else { break }
             result.changes = ((result.changes ?? []) + fresh).mostImportant(Self.changeLimit)

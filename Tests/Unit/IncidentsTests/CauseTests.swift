@@ -18,26 +18,16 @@ import Testing
                 n2 replaced n1 as the leader, in term 3 (03:12:00). \
                 The disk of n1 was slow: fsync on n1 took 1,900 ms.
 
-                ## What changed
+                ## What clients felt
 
-                - No change of members, versions, certificates or users was seen.
-
-                ## Counters that moved
-
-                - Not known: the counters of that time were not read, or have no past to be compared with.
-
-                ## New log lines
-
-                - None.
+                - The cluster committed no write for about 1,200 ms.
+                - These are lower bounds, since the clients' own calls were not seen. A write that was passed to a \
+                lost leader waits until its time limit, which is 7 s by default.
 
                 ## Cause
 
                 - The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3. \
                 Its process was not starved: it answered requests that touch no disk at once.
-
-                ## What clients felt
-
-                - Writes waited for a leader for about 1,200 ms.
 
                 ## Time line
 
@@ -60,6 +50,18 @@ import Testing
 
                 - Find out what else used the disk of n1 at that time: a backup, a volume snapshot, a neighbour.
                 - Give etcd a fast disk of its own.
+
+                ## What changed
+
+                - No change of members, versions, certificates or users was seen.
+
+                ## Counters that moved
+
+                - Not known: the counters of that time were not read, or have no past to be compared with.
+
+                ## New log lines
+
+                - None.
 
                 """)
     }

@@ -323,16 +323,14 @@ import Testing
         #expect(rows <= 4_000 + 2 * 2_000 && rows + omitted == 400 * 30)
     }
 
-    @Test func theConsoleHasTheListsOfTheReport() {
+    @Test func theHarmComesFirstAndTheListsLast() {
         let night = night { night in
             night.cluster.members[2].startedAt = night.now
             night.log("n1", "gremlins", level: .error)
             night.pass(10) { $0.series = SeriesSample(growth: ["gremlins_total": 500]) }
         }
-        var recent = RecentFacts(at: Night.start, logs: [])
-        for recorded in night.events { recent.receive(recorded.event, at: recorded.at) }
-        let page = recent.report(at: night.now, zone: 0)
-        #expect(page.sections.map(\.title) == ["What changed", "Counters that moved", "New log lines"])
-        #expect(page.sections == Array(night.report(at: 60).sections.prefix(3)))
+        let page = night.report(at: 60)
+        #expect(page.sections.suffix(3).map(\.title) == ["What changed", "Counters that moved", "New log lines"])
+        #expect(page.sections.first?.title == "What clients felt")
     }
 }

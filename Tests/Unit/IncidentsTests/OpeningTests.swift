@@ -104,7 +104,13 @@ import Testing
             night.cluster.checks = ClusterChecks(certificates: [dates])
             night.restart(1, after: 20)
         }
-        let expected = hasExpired ? "n2's certificate has expired. Renew it" : "n2 has not answered for 20 s"
+        let expected =
+            hasExpired ? "n2's certificate has expired. Renew it" : "n2 did not run (connection refused) (03:12"
         #expect(night.report(at: 720).summary.hasPrefix(expected))
+    }
+
+    @Test func aMemberThatIsBackGetsNoAdviceForAnAbsentOne() {
+        let page = Night.with { $0.restart(1, after: 20) }.report(at: 720).markdown
+        #expect(!page.contains("has not answered") && !page.contains("remove n2") && !page.contains("Start n2"))
     }
 }

@@ -29,7 +29,8 @@ import Testing
 
     @Test func aRecordersDirectoryOfFormat4HasItsFacts() throws {
         let history = try RecordingFolder(path: place + "/recorder-4").history()
-        let lists = history.report(.moment(try #require(history.lastIncident)), zone: 0).sections.map(\.lines)
+        let sections = history.report(.moment(try #require(history.lastIncident)), zone: 0).sections
+        let lists = sections.drop { $0.title != "What changed" }.map(\.lines)
         #expect(try lastIncident(of: history).cause == "unknown")
         #expect(lists[0].contains { $0.contains("was added at http://127.0.0.1:3380") })
         #expect(lists[1].contains { $0.hasPrefix("etcd_network_peer_sent_failures_total") })
@@ -39,7 +40,7 @@ import Testing
     @Test func aRecordersDirectoryOfFormat4HasItsCause() throws {
         let document = try lastIncident(of: RecordingFolder(path: place + "/recorder-d0e494ca").history())
         #expect(document.cause == "process-ended" && document.member == "n3")
-        #expect(document.opening?.hasPrefix("n3 has been down") == true)
+        #expect(document.opening?.hasPrefix("n3 did not run") == true)
     }
 
     @Test func aRecordersDirectoryOfTenMinutesHasItsCause() throws {

@@ -53,8 +53,8 @@ class Incident(Span):
     ruled_out: list[Claim]
     first_sentence: str
     text: str
-    # The first paragraph and the three sections after it.
-    first_screen: str
+    # The first paragraph and the three lists.
+    facts: str
 
 
 @dataclass
@@ -125,6 +125,7 @@ def read_incident(row: Document, page: Document) -> Incident:
     causes = [read_claim(fields) for fields in page.get("causes", [page])]
     start = milliseconds(row["at"])
     time_line = [nearest(text, start) for text in re.findall(TIME, "\n".join(lines_of(page, "Time line")))]
+    lists = [line for title in ("What changed", "Counters", "New log lines") for line in lines_of(page, title)]
     return Incident(
         start=start,
         end=milliseconds(row["until"]) if row.get("until") else max([start, *time_line]),
@@ -134,7 +135,7 @@ def read_incident(row: Document, page: Document) -> Incident:
         ruled_out=read_ruled_out(page),
         first_sentence=re.split(r"(?<=\.) ", page["summary"])[0],
         text="\n".join([page["title"], page["summary"], *lines_of(page)]),
-        first_screen="\n".join([page.get("opening", page["summary"]), *lines_of({"sections": page["sections"][:3]})]),
+        facts="\n".join([page.get("opening", page["summary"]), *lists]),
     )
 
 

@@ -49,7 +49,7 @@ def is_true(claim: Claim, episode: Outcome) -> bool:
 
 def names(incident: Incident, fault: Fault) -> bool:
     if fault.fact:
-        return bool(re.search(fault.fact, incident.first_screen))
+        return bool(re.search(fault.fact, incident.facts))
     leading = [candidates[0] for candidates in incident.doubts if 0 < len(candidates) <= MAX_CANDIDATES]
     return any(agrees(claim, fault.causes, fault.members) for claim in incident.causes + leading)
 

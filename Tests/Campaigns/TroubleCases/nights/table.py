@@ -75,7 +75,7 @@ def print_targets(scores: dict[str, Score]) -> bool:
         (f"elections with other causes in recording and logs, of {first.total('elections')}", "two causes", "0"),
         ("elections whose cause only one of them has", "cause in one report", ""),
         (f"gaps that are not named, of {first.total('gaps')}", "gap unnamed", ""),
-        (f"unknown kinds without their fact on the first screen, of {first.total('facts')}", "no fact", ""),
+        (f"unknown kinds without their fact in the opening or the lists, of {first.total('facts')}", "no fact", ""),
         (f"loads without their prefix, of {first.total('loads')}", "no prefix", ""),
         (f"loads without their caller, of {first.total('loads')}", "no caller", ""),
     ]

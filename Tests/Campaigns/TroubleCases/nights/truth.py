@@ -50,7 +50,7 @@ class Fault(Span):
     # The keys and the client's address, for a load.
     prefix: str = ""
     caller: str = ""
-    # For trouble without a known cause: a pattern that the first screen of its report must match.
+    # For trouble without a known cause: a pattern that the opening or the three lists of its report must match.
     fact: str = ""
 
 
