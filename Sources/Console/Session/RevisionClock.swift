@@ -1,9 +1,9 @@
 import Algorithms
 import QuarterdeckModel
 
-/// The times at which this console saw each revision as the newest one. etcd does not record times. These observations exist only for the time of this session,
-/// and are as exact as they were frequent.
-struct RevisionClock {
+/// The times at which this console saw each revision as the newest one. etcd does not record times. These observations are
+/// as exact as they were frequent.
+struct RevisionClock: Sendable {
     private struct Sighting {
         var revision: Revision
         var at: Moment

@@ -130,6 +130,12 @@ struct WriteSampler: Sendable {
     }
 
     private func add(_ access: KeyAccess, _ revisions: ClosedRange<Revision>, to tally: inout WriteTally) async throws {
+        for event in try await events(access, revisions) {
+            tally.add(key: event.kv.key, valueBytes: event.kind == .put ? event.kv.value.count : nil, isNew: event.isCreation)
+        }
+    }
+
+    func events(_ access: KeyAccess, _ revisions: ClosedRange<Revision>) async throws -> [WatchEvent] {
         let streams = access.keys.intervals.prefix(WriteSampler.rangeLimit).map { client.watch(WatchQuery($0.range, startRevision: revisions.lowerBound)) }
         // The last revision may have changed no key of a range, so only the time ends its watch.
         async let _ = {
@@ -143,7 +149,7 @@ struct WriteSampler: Sendable {
         }
         // Every revision changes a key.
         if access.isAll, events.last?.kv.modRevision != revisions.upperBound { throw TooSlow() }
-        for event in events { tally.add(key: event.kv.key, valueBytes: event.kind == .put ? event.kv.value.count : nil, isNew: event.isCreation) }
+        return events
     }
 
     private struct TooSlow: Error, CustomStringConvertible { let description = "the watch did not deliver them in time" }

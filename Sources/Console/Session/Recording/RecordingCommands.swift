@@ -8,16 +8,14 @@ struct RecordingCommands: SessionPart {
     let context: SessionContext
     let past: RecorderLink
     private let recorder: SessionRecorder
-    private let present: PresentPage
+    let memory: SessionMemory
 
-    init(_ context: SessionContext, cluster: ClusterState, past: RecorderLink, logs: [LogSource]) {
+    init(_ context: SessionContext, cluster: ClusterState, past: RecorderLink, memory: SessionMemory) {
         let mailbox = context.mailbox
-        (self.context, self.past) = (context, past)
+        (self.context, self.past, self.memory) = (context, past, memory)
         recorder = SessionRecorder(program: "quarterdeck \(Version.text)") { [weak mailbox] in mailbox?.post($0) }
-        present = PresentPage(logs: logs.map(\.name))
         recorder.hear(.cluster(cluster), at: Clock.now())
         mailbox.tap("recorder") { [recorder] in recorder.hear($0, at: Clock.now()) }
-        mailbox.tap("facts") { [present] in present.hear($0) }
     }
 
     func begin(_ path: String) throws { try recorder.begin(path, at: Clock.now()) }
@@ -37,6 +35,7 @@ struct RecordingCommands: SessionPart {
     }
 
     func report(_ topic: Report.Topic) {
-        if case .now = topic { present.report(to: mailbox) } else { past.reports?.report(topic) }
+        if topic != .now, let reports = past.reports { return reports.report(topic) }
+        tasks.add { [memory] in await memory.report(topic) }
     }
 }

@@ -60,9 +60,11 @@ package final class RecordingFolder: Sendable {
 
     init(unchecked path: String) { self.path = path }
 
+    /// - Parameter path: also the directory of a kept playground.
     /// - Throws: `CommandFailure` if it cannot be read, or has no recording.
     package convenience init(path: String) throws {
-        self.init(unchecked: Paths.expanded(path))
+        let memory = Paths.expanded(path).joined(path: SessionMemory.folderName)
+        self.init(unchecked: Self.isFolder(memory) ? memory : Paths.expanded(path))
         _ = try newestHeader()
     }
 
@@ -177,6 +179,17 @@ package final class RecordingFolder: Sendable {
     }
 
     func events(during span: ClosedRange<Moment>) -> [RecordedEvent] { segments(during: span).flatMap { content(of: $0)?.events ?? [] } }
+
+    /// The lines of the files in which these revisions were written, oldest first. A restore repeats revisions, so
+    /// the newest file that has one counts.
+    func events(around revisions: [Revision]) -> [[RecordedEvent]] {
+        let all = segments()
+        let firsts: [Revision?] = all.map { summary(of: $0)?.sizes.first?.revision }
+        let places = Set(revisions.compactMap { revision in firsts.lastIndex { $0.map { $0 < revision } ?? false } })
+        // The lines about a revision follow it by some seconds.
+        let wanted = places.union(places.map { $0 + 1 }).union(revisions.isEmpty ? [] : [0])
+        return wanted.filter(all.indices.contains).sorted().compactMap { content(of: all[$0])?.events }
+    }
 
     /// The time of the last line. It reads one file.
     package var end: Moment? { segments().reversed().lazy.compactMap { self.summary(of: $0) }.first?.end }

@@ -62,11 +62,17 @@ package final class ClusterSession: CommandRunner, SessionPart {
         writer = KeyWriter(context, reader: keys.reader, cluster: cluster)
         watches = WatchCommands(context)
         leases = LeaseCommands(context: context)
-        recording = RecordingCommands(context, cluster: cluster, past: past, logs: logSources)
         logs = LogCommands(context, sources: logSources)
         clients = ClientFeed(client: context.client, local: host?.clients, scope: context.scope, mailbox: mailbox) {
             context.monitor.reachable()
         }
+        let changes = ChangedKeys(sampler: WriteSampler(client: context.client, scope: context.scope) { _ in }) {
+            [clients] in await clients.authors(of: $0)
+        }
+        let path = audience == .screen ? ownHost?.dataDirectory.joined(path: SessionMemory.folderName) : nil
+        let memory = SessionMemory(cluster, path: path, logs: logSources.map(\.name), keys: changes, mailbox: mailbox)
+        if audience == .screen { mailbox.tap("memory") { memory.hear($0) } }
+        recording = RecordingCommands(context, cluster: cluster, past: past, memory: memory)
         alerts = AlertMonitor(cluster: cluster.name, settings: settings, mailbox: mailbox)
         alerts.receive(.cluster(cluster))
         mailbox.subscribe { [weak self] in self?.handle($0) }
@@ -74,7 +80,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
 
     package func now() -> Moment { currentTimeSource.withValue(timeSource) { Clock.now() } }
     package var silentEndpoints: [String] { monitor.observer.read(\.silentEndpoints) }
-    package var recordingFolder: RecordingFolder? { recording.past.folder }
+    package var recordingFolder: RecordingFolder? { recording.memory.folder ?? recording.past.folder }
     package func takeSuccessor() -> OpenedCluster? { playground.scenarios?.takeSuccessor() }
 
     /// Returns when each command so far has posted its state and its result. Streams and pollers continue.
@@ -108,6 +114,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
         guard audience != .nobody else { return }
         tasks.add { [alerts] in await alerts.run() }
         tasks.add { [clients] in await clients.run() }
+        if audience == .screen { tasks.add { [recording] in await recording.memory.run() } }
     }
 
     package func finishWrites() async { await writer.finishWrites() }
@@ -123,6 +130,7 @@ package final class ClusterSession: CommandRunner, SessionPart {
     }
 
     private func shutDown() async {
+        if audience == .screen { await recording.memory.end() }
         recording.end()
         // Services may need the cluster while they end.
         _ = try? host?.changeTime(.normal)
@@ -211,6 +219,10 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .preview(let command): keys.perform(command)
         case .search(let id, let request): keys.search(id, request)
         case .cancelSearch: keys.cancelSearch()
+        case .past(.find(let id, let moment)):
+            commands.run(id) { [recording, monitor] in
+                await recording.memory.findRevision(at: moment) ?? monitor.findRevision(at: moment)
+            }
         case .past(let command): keys.perform(command)
         case .registry(let command): keys.perform(command)
         case .bookmarks(let command): keys.perform(command)
@@ -257,15 +269,17 @@ package final class ClusterSession: CommandRunner, SessionPart {
         case .clients(.look(let isOn)): clients.look(isOn)
         case .clients(.showValues(let programs)): clients.show(valuesOf: programs)
         case .clients(.findAuthors(let revisions)):
-            commands.replace(.authors) { [clients, mailbox] in
-                let authors = await clients.authors(of: revisions)
-                mailbox.post(.clients(.authors(authors)))
+            commands.replace(.authors) { [clients, recording, mailbox] in
+                let earlier = await recording.memory.authors(of: revisions)
+                let own = await clients.authors(of: revisions)
+                mailbox.post(.clients(.authors(earlier + own)))
             }
         case .refresh:
             scope.refresh()
             context.retries.wakeAll()
             monitor.refresh()
             recording.past.reports?.list()
+            tasks.add { [recording] in await recording.memory.list() }
         }
     }
 }
