@@ -58,13 +58,11 @@ extension Integration.RecorderTests {
             try terminal.wait("the election from before the console's start", seconds: 30) {
                 $0.text.contains(#/↑ no (writes|leader)/#) && $0.text.contains("3/3")
             }
-            // The view opens on the present while there is trouble. Its last row is the oldest incident.
+            // Its last row is the oldest incident.
             terminal.send("!")
             // The wording depends on whether the peers' metrics had reported the loss.
             let titles = ["has been down", "has not answered"].map { "\(leader.name) \($0)" }
             try terminal.wait("the incident") { screen in titles.contains { screen.text.contains($0) } }
-            terminal.send("g")
-            try terminal.wait(for: "Counters that moved")
             terminal.send("G")
             // The opening may wrap anywhere in "The process of n1 ended."
             try terminal.wait(for: " ended.")

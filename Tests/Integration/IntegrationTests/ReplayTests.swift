@@ -54,7 +54,7 @@ extension Integration.ReplayTests {
         }
         let good = try String(contentsOfFile: Self.recording, encoding: .utf8)
         var lines = good.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-        let later = lines[0].replacingOccurrences(of: #""version":4"#, with: #""version":9"#)
+        let later = lines[0].replacingOccurrences(of: #""version":5"#, with: #""version":9"#)
         lines[7] = String(lines[7].dropLast(9))
         let cases: [(String, String)] = [
             (scratch.file("missing"), "no such file"), (try write("text", "hello\n"), "not a recording"), (try write("empty", ""), "not a recording"),

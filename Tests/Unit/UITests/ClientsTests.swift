@@ -158,7 +158,7 @@ import Testing
 
     @Test func anElectionNamesTheProgramsAndTheFateOfTheirWrites() {
         let screen = Scene.play(.electionsPrograms, Self.size).screen
-        #expect(screen.contains("orders-api waited 1,130 ms, and 2 calls failed."))
+        #expect(screen.contains("orders-api waited 1,030 ms, and 2 calls failed."))
         #expect(screen.contains("calls of billing were answered after the fault."))
         #expect(screen.contains("failed, written") && screen.contains("No writes for 1,092 ms."))
     }

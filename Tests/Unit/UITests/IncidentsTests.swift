@@ -9,7 +9,7 @@ import Testing
     private static let report = Report(
         title: "shop, 03:12:00 UTC", summary: "The disk of n1 was slow: fsync on n1 took 1,900 ms, so n2 replaced n1 as the leader, in term 3.",
         sections: [
-            .init("What clients felt", ["Writes waited for a leader for about 1,200 ms."]),
+            .init("What clients felt", ["The cluster committed no write for about 1,200 ms."]),
             .init("Time line", ["03:12:00 to 03:12:05: fsync on n1 took 1,900 ms", "03:12:00: n2 replaced n1 as the leader, in term 3"]),
             .init("What to do", ["Find out what else used the disk of n1 at that time: a backup, a volume snapshot, a neighbour."]),
         ])
@@ -37,7 +37,7 @@ import Testing
 
     @Test func aLateReportOnAnotherRowIsNotShown() {
         var (session, last) = Self.session()
-        session.press(KeyPress("!"), KeyPress("g"), KeyPress("j"))
+        session.press(KeyPress("!"), KeyPress("g"))
         session.tell(.report(.moment(last), Self.report))
         #expect(session.commands.last == .report(.space) && !session.screen.contains("What clients felt"))
     }
@@ -48,18 +48,13 @@ import Testing
         #expect(session.screen.contains("quarterdeck record"))
     }
 
-    @Test func inTroubleTheViewOpensOnThePresentAndKeepsItFresh() {
-        var session = Self.session().session
-        var state = session.model.cluster
-        state.alarms = [ClusterState.Alarm(member: "n1", kind: "NOSPACE")]
-        session.tell(.cluster(state))
-        session.press(KeyPress("!"))
-        #expect(session.commands.last == .report(.now))
-        session.tell(.report(.now, Report(title: "Since", summary: "", sections: [.init("What changed", ["n4"])])))
-        #expect(session.screen.contains("What changed"))
-        var model = session.model
-        let commands = update(&model, .tick, at: model.now.later(by: .seconds(2)))
-        #expect(commands.contains(.cluster(.report(.now))))
+    @Test(arguments: ["1", "4", "#", "!"] as [Character]) func twoKeysSaveThePage(view: Character) throws {
+        var model = Session(Size(columns: 80, rows: 24), kind: .attached).model
+        _ = update(&model, .key(KeyPress(view)), at: model.now)
+        _ = update(&model, .key("o"), at: model.now)
+        #expect(update(&model, .key(KeyPress(.enter)), at: model.now).contains(.cluster(.report(.now))))
+        let commands = update(&model, .data(.report(.now, Self.report)), at: model.now)
+        #expect("\(commands)".contains("\(Array(Self.report.markdown.utf8))"))
     }
 
     @Test func aTimeOpensThePastAndOneOutsideOfTheRecordingIsRefused() {

@@ -154,7 +154,7 @@ import Testing
         var session = Self.session(until: FrameScript.elected, Size(columns: 80, rows: 24))
         #expect(session.model.elections.elections.last?.isSlowed == true)
         #expect(session.model.elections.median(\.noLeader) == nil)
-        #expect(session.model.electionsScreen.exported.contains("\"slowMotion\": true"))
+        #expect(session.model.electionsDocument.contains("\"slowMotion\": true"))
         for key in "1234567890" {
             session.press(KeyPress(key))
             #expect(session.grid.text(row: 0).contains("SLOW MOTION 1/10"), "\(session.screen)")

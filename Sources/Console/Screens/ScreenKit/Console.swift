@@ -44,6 +44,8 @@ package struct Console: Sendable {
     package var inputCount = 0
     @Boxed package var lastClick: Click?
     package var lastInputAt = Moment(milliseconds: 0)
+    /// The page that is being made, and its file.
+    package var pageFile: (topic: Report.Topic, path: String)?
     var authorRequests = AuthorRequests()
     var requests: Set<RequestID> { Set(pending.map(\.id)) }
     /// The commands for the runtime, in order.

@@ -71,7 +71,7 @@ extension Verb {
     package var mayWait: Bool {
         switch self {
         case .view, .lastView, .back, .goBack, .quit, .palette, .help, .enlarge, .shrink, .refresh, .redraw, .suspend,
-            .saveScreen, .workload, .workloadSettings, .healAll, .shop, .replay, .lesson:
+            .saveScreen, .savePage, .workload, .workloadSettings, .healAll, .shop, .replay, .lesson:
             false
         default: true
         }

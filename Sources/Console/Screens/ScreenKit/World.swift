@@ -36,6 +36,7 @@ package struct World: Sendable {
     }
     package var elections: ElectionHistory { knowledge.elections }
     package var clients: ClientBook { knowledge.clients }
+    package var harm: HarmBook { knowledge.harm }
     /// `cluster.leader` and the verdict on the cluster. A frame reads them dozens of times.
     @Boxed package private(set) var leader: MemberState?
     @Boxed package private(set) var verdict: ClusterVerdict
@@ -103,7 +104,10 @@ package struct World: Sendable {
     }
 
     /// The timelines of elections end at `now`.
-    package mutating func advanceTimelines() { knowledge.elections.clock = now }
+    package mutating func advanceTimelines() {
+        knowledge.elections.clock = now
+        knowledge.reviewHarm(at: now)
+    }
     package mutating func adoptElections(of past: World) { knowledge.adoptElections(of: past.knowledge, at: now) }
     package mutating func forgetAuthors() { knowledge.clients.authors = [:] }
 

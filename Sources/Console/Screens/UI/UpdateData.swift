@@ -20,7 +20,7 @@ extension Model {
             world.workload.append(sample)
             world.workload.isOn = !sample.isFinal
         case .samples(let fresh): for sample in fresh { world.samples[sample.node] = sample }
-        case .raft, .remarks, .frames, .time, .metrics, .timings, .clients, .faults: break
+        case .raft, .remarks, .frames, .time, .metrics, .timings, .clients, .faults, .harm, .momentaryFault: break
         case .canary(let writes):
             for write in writes where write.revision > 0 { world.rates.leaveOut(canaryRevision: write.revision) }
         case .isCanaryOn(let isOn): world.isCanaryOn = isOn
@@ -54,6 +54,7 @@ extension Model {
                 world.cluster.revision = max(cluster.revision ?? revision, revision)
                 world.rates.observe(revision: cluster.revision)
             }
+            if case .report(let topic, let report) = event { receive(report, about: topic) }
             if case .watch(_, .events(let events)) = event { leaveOutCanary(among: events) }
             for screen in Screens.all where screen.hears(event) { screen.hear(event, in: &self) }
         }

@@ -74,7 +74,7 @@ extension ChaosScreen {
                 menu: 17, group: .faults, changes: .selection, obstacle: \.scenarioObstacle),
             stopScenarioAction(
                 ChaosVerb.stopScenario, in: .scenarios, hint: "stop", rank: 13, menu: 19, obstacle: \.attachedObstacle),
-            .workload(in: .chaos, rank: 23, menu: 6),
+            .workload(in: .chaos, rank: 23, menu: 6), .savePage(in: .chaos, rank: 30, menu: 30),
             .workloadSettings(in: .chaos, rank: 34, menu: 6),
         ] + CatalogueEntry.nodeKeys(in: .chaos, ranks: [13, 16, 15, 14, 14, 16], menu: 0)
 

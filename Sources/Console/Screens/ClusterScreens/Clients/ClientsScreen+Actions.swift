@@ -5,6 +5,7 @@ import QuarterdeckWidgets
 
 extension ClientsScreen {
     static let entries: [CatalogueEntry] = [
+        .savePage(in: .clients, rank: 30, menu: 30),
         action(
             Verb.open, "open-program", "Show calls", "List the selected client's calls, or go to a call's key.",
             phrases: "trace requests", keys: [KeyPress(.enter)], in: .clients, hint: "calls", rank: 10, menu: 1,

@@ -125,6 +125,7 @@ struct ClientsScreen: Screen {
 
     mutating func perform(_ verb: Verb) {
         if verb == .reverse { return state.isReversed.toggle() }
+        if verb == .savePage { return openPageForm() }
         guard let program = selected else { return }
         if verb == .open {
             guard panel == .programCalls else { return panel = .programCalls }

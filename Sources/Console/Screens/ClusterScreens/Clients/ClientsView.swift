@@ -221,7 +221,10 @@ extension ClientsScreen {
             faults(of: program).map { ClientText.Detail(topic: "fault", text: faultLine($0.fault), isTrouble: true) }
             + troubles(of: program).filter(\.isAbsence)
             .map { ClientText.Detail(topic: "silent", text: $0.text, isTrouble: true) }
-            + details
+            + [world.harm.lastHarm(of: program.label)].compactMap(\.self).map { account, harm in
+                let text = "\(Format.clock(account.start, zone: timeZone)), \(account.title): \(harm.fact)"
+                return ClientText.Detail(topic: "harm", text: text, isTrouble: harm.outcome == .stuck)
+            } + details
         let lines = details.flatMap { detail in
             [Span(detail.text, detail.isTrouble ? .warn : .text)].wrapped(max(10, width - Self.topicWidth)).enumerated()
                 .map {

@@ -11,10 +11,7 @@ extension IncidentsScreen {
             IncidentsVerb.copy, "copy-report", "Copy report",
             "Copy the incident's report to the clipboard, as Markdown.", keys: ["y"], in: .incidents, hint: "copy",
             rank: 20, menu: 3, group: .save, obstacle: { $0.report == nil ? "there is no report yet" : nil }),
-        action(
-            IncidentsVerb.save, "save-report", "Export report", "Save the incident's report to a Markdown file.",
-            keys: ["o"], in: .incidents, hint: "export", rank: 21, menu: 2, group: .save,
-            obstacle: { $0.report == nil ? "there is no report yet" : nil }),
+        .savePage(in: .incidents, rank: 21, menu: 2),
     ]
 
     private var incidentObstacle: Obstacle? {

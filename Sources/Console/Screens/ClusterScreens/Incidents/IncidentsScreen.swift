@@ -3,14 +3,12 @@ import QuarterdeckMonitoring
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
-/// The incidents of a recording, and the report on the selected one. The first rows are the present and space.
+/// The incidents of a recording, and the report on the selected one. The first row is about space.
 struct IncidentsScreen: Screen {
     var state: IncidentsState
     let world: World
     let others: ScreenStates
     var console: Console
-
-    private static let refreshInterval: TimeSpan = .seconds(2)
 
     static let id = ViewID.incidents
     static let panels: [Panel] = [.incidents, .report]
@@ -20,24 +18,19 @@ struct IncidentsScreen: Screen {
 
     static func hears(_ event: DataEvent) -> Bool { if case .report = event { true } else { false } }
 
-    mutating func hear(_ event: DataEvent) { if case .report(let topic, let report) = event { state.answer = (topic, report) } }
+    mutating func hear(_ event: DataEvent) { if case .report(let topic, let report) = event { if topic == state.asked { state.answer = (topic, report) } } }
 
     struct Row {
         var topic: Report.Topic
-        /// nil: the rows for the present and for space.
+        /// nil: the row for space.
         var incident: RecordedPast.Incident?
     }
 
     /// The newest incident first.
     var rows: [Row] {
         let incidents = (recorded?.incidents ?? []).reversed().map { Row(topic: .moment($0.at), incident: $0) }
-        let isLive = replay == nil && cluster.file == nil
-        return (isLive ? [Row(topic: .now)] : []) + (recorded == nil ? [] : [Row(topic: .space)]) + incidents
+        return (recorded == nil ? [] : [Row(topic: .space)]) + incidents
     }
-
-    var hasTrouble: Bool { replay == nil && hasClusterData && cluster.health(at: now).status != .ok }
-
-    var due: Moment? { state.asked == .now ? state.askedAt?.later(by: Self.refreshInterval) : nil }
 
     /// nil: it has not arrived yet.
     var report: Report? { state.answer.flatMap { $0.topic == state.list.selected ? $0.report : nil } }
@@ -54,16 +47,12 @@ struct IncidentsScreen: Screen {
         if !state.isPlaced, !rows.isEmpty {
             // The incident that is on the screen, or the one before it.
             let last = rows.first { $0.incident.map { $0.at.since(now) <= .seconds(5) } ?? false } ?? rows[rows.count - 1]
-            state.list.select((hasTrouble ? rows[0] : last).topic)
+            state.list.select(last.topic)
             state.isPlaced = true
         }
         if let topic = state.list.selected, topic != state.asked {
             (state.asked, state.page) = (topic, ListCursor(isPage: true))
-            state.askedAt = now
             ask(.report(topic))
-        } else if let due, now >= due {
-            state.askedAt = now
-            ask(.report(.now))
         }
         state.page.resize(to: lines.count)
     }
@@ -77,14 +66,8 @@ struct IncidentsScreen: Screen {
                 model.enter(.overview)
                 model.show(mark: moment)
             }
-        case .own(let own):
-            guard let text = report?.markdown else { return }
-            if own.verb as? IncidentsVerb == .copy { return send(.copy(text, named: "the report")) }
-            overlay = Form(
-                file: "report-\(clockDigits).md", title: "Export the report", hint: "a new file, in Markdown"
-            ) { model, path in
-                model.send(.export("the report", to: path, Array(text.utf8)))
-            }
+        case .savePage: openPageForm(state.list.selected)
+        case .own: if let text = report?.markdown { send(.copy(text, named: "the report")) }
         default: break
         }
     }
@@ -96,11 +79,10 @@ struct IncidentsState: Sendable {
     /// Whether a row was selected since the screen was entered.
     var isPlaced = false
     var asked: Report.Topic?
-    var askedAt: Moment?
     var answer: (topic: Report.Topic, report: Report)?
 }
 
-enum IncidentsVerb: ScreenVerb { case copy, save }
+enum IncidentsVerb: ScreenVerb { case copy }
 
 extension Panel {
     package static let incidents = Panel("incidents")

@@ -9,6 +9,7 @@ extension IncidentsScreen {
     var sentence: Sentence {
         guard let recorded else {
             guard replay == nil else { return Sentence(.neutral, "Reading the recording.") }
+            guard cluster.kind == .attached else { return Sentence(.neutral, "Faults and incidents appear here.") }
             let command = "quarterdeck record --endpoints HOST:2379"
             let advice = ["\(command) keeps the incidents while no console is open.", "Start one: \(command)"]
             return Sentence(
@@ -17,7 +18,9 @@ extension IncidentsScreen {
         }
         let length = Format.age(recorded.end.since(recorded.start)), age = replay == nil ? now.since(recorded.end).milliseconds : 0
         // The list is read once a minute.
-        let stopped = age > 120_000 ? Sentence.Line(tone: .warning, texts: ["The recording ended \(Format.age(milliseconds: age)) ago: its recorder does not run."]) : nil
+        let stopped =
+            age > 120_000 && cluster.kind == .attached
+            ? Sentence.Line(tone: .warning, texts: ["The recording ended \(Format.age(milliseconds: age)) ago: its recorder does not run."]) : nil
         let facts = recorded.folder.map { [[Span(Format.fittedTail($0, 50), .dim)]] } ?? []
         guard let last = recorded.incidents.last else { return Sentence(.good, "No incident in \(length) of recording.", "No incident.", facts: facts, next: stopped) }
         let count = Format.plural(Int64(recorded.incidents.count), "incident"), when = Format.dayAndClock(last.at, zone: timeZone)
@@ -43,16 +46,16 @@ extension IncidentsScreen {
         let columns: [Column<Row>] = [
             Column("", 15, rank: 0) { row in
                 let day = row.incident.map { String(Format.dayAndClock($0.at, zone: zone).dropFirst(5)) }
-                return .text(day ?? (row.topic == .now ? "Now" : "Space"), .dim)
+                return .text(day ?? "Space", .dim)
             },
             Column("", 16, rank: 1, isFlexible: true) { row in
-                let present = "changes, counters that moved, new log lines"
-                let subject = row.topic == .now ? present : "when the quota is full, and who writes"
-                return .text(row.incident?.title ?? subject)
+                .text(row.incident?.title ?? "when the quota is full, and who writes")
             },
         ]
-        drawList(&canvas, rect, .incidents, title: [Span("Incidents", .title, .bold)], Table(rows, columns, empty: []))
+        drawList(&canvas, rect, .incidents, title: [Span("Incidents", .title, .bold)], Table(rows, columns, empty: [noRows]))
     }
+
+    private var noRows: [Span] { [Span("o", .key, .bold), Span(" saves a page about the last minutes", .dim)] }
 
     private func drawReport(_ canvas: inout Canvas, _ rect: Rect) {
         let column = Column<[Span]>("", 10, rank: 0, isFlexible: true) { .spans($0) }
@@ -68,6 +71,7 @@ extension IncidentsScreen {
         for section in report.sections {
             lines += [[], [Span(section.title, .title, .bold)]]
             for line in section.lines { lines += Format.wrapped(Format.oneLine(line), width - 2).enumerated().map { [Span($0 == 0 ? "· " : "  ", .faint), Span($1, .text)] } }
+            lines += section.code.flatMap { Format.wrapped($0, width - 2) }.map { [Span("  " + $0, .dim)] }
         }
         return lines
     }

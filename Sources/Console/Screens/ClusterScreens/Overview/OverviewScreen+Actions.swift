@@ -29,6 +29,6 @@ extension OverviewScreen {
                 hint: "replay", rank: 13, menu: 12, group: .time, obstacle: \.playObstacle,
                 states: .toggle(\.isAnimated, "it is", on: ("playing", ""), off: ("not playing", "stop diagram replay"))
             ),
-            .workload(in: .overview, rank: 18, menu: 9),
+            .workload(in: .overview, rank: 18, menu: 9), .savePage(in: .overview, rank: 30, menu: 30),
         ] + CatalogueEntry.nodeKeys(in: .overview, ranks: [11, 12, 15, 14, 16, 17], menu: 3)
 }

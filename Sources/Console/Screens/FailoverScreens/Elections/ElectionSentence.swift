@@ -106,12 +106,9 @@ extension ElectionsScreen {
         return Sentence.Line(tone: .neutral, texts: [change + rest, change + "."])
     }
 
-    /// It has a tick only if calls of every program were answered after the fault, and none was harmed.
     private func takeoverSentence(of election: Election) -> Sentence {
-        var line = resultLine(of: election, isNumbered: !isLatest(election))
-        let programs = programSentence(of: election)
-        if line.tone == .good, programs?.tone ?? .good != .good { line.tone = .neutral }
-        return Sentence(line: line, next: storyLine(of: election, programs))
+        let line = resultLine(of: election, isNumbered: !isLatest(election))
+        return Sentence(line: line, next: storyLine(of: election, programSentence(of: election)))
     }
 
     /// The cause, and the programs whose calls wait for its end.
@@ -140,8 +137,12 @@ extension ElectionsScreen {
     /// The cause and the votes. A harmed program replaces the votes, and its remedy may replace the cause.
     private func storyLine(of election: Election, _ programs: Sentence.Line? = nil) -> Sentence.Line {
         let cause = causeText(of: election) + "."
-        if let programs, programs.tone == .warning {
-            return Sentence.Line(tone: .warning, texts: programs.texts.flatMap { ["\(cause) \($0)", $0] })
+        if let programs, programs.tone == .warning || outsideHarm(of: election) != nil {
+            let texts = programs.texts.flatMap { ["\(cause) \($0)", $0] }
+            // Without evidence of harm, the cause matters more than the reason for the doubt.
+            let ordered =
+                programs.tone == .warning ? texts : programs.texts.map { "\(cause) \($0)" } + programs.texts.suffix(1)
+            return Sentence.Line(tone: programs.tone, texts: ordered)
         }
         guard election.electedAt != nil else { return Sentence.Line(tone: .neutral, texts: [cause]) }
         let term = "\(cause) \(name(election.leader)) \(isLatest(election) ? "leads" : "won") term \(election.term)"

@@ -33,8 +33,9 @@ extension ElectionsScreen {
             ),
             action(
                 ElectionsVerb.export, "export-elections", "Export elections", "Save all elections to a JSON file.",
-                keys: ["o"], in: .elections, hint: "export", rank: 25, menu: 24, group: .save,
+                keys: [], in: .elections, group: .save,
                 obstacle: { $0.elections.elections.isEmpty ? "no election was seen yet" : nil }),
+            .savePage(in: .elections, rank: 25, menu: 24),
             action(
                 ElectionsVerb.record, "record", "Record session",
                 "Start or stop recording to a file, for quarterdeck replay.", keys: ["r"], in: .elections,

@@ -84,7 +84,7 @@ extension ElectionsScreen {
                 shortText: isOver ? vacancy?.shortText : nil, slot: isOver ? .title : .bad,
                 reference: reference(\.noLeader)),
         ]
-        list += programCosts.map { Cost(title: $0.title, text: $0.text, slot: $0.isBad ? .bad : .title) }
+        list += programCosts(of: election).map { Cost(title: $0.title, text: $0.text, slot: $0.isBad ? .bad : .title) }
         list += [
             Cost(title: "failed test writes", text: count(election.clients?.failed),
                  slot: election.clients?.failed ?? 0 > 0 ? .bad : .title),
@@ -131,7 +131,8 @@ extension ElectionsScreen {
                 return .text(election.record.outage?.shortText, .text)
             },
             Column("FAILED", 7, .right, rank: 6) { election in
-                let counts = [state.effects.failedCounts[election.number] ?? nil, election.clients?.failed].compactMap(\.self)
+                let programs = world.harm.account(of: election)?.programs ?? []
+                let counts = programs.map(\.failedCount) + [election.clients?.failed].compactMap(\.self)
                 let sum = counts.reduce(0, +)
                 if election.cause == .firstLeader || election.isSlowed { return .empty }
                 return .text(counts.isEmpty ? nil : Format.count(sum), sum > 0 ? .bad : .dim)

@@ -20,7 +20,7 @@ extension ElectionsScreen {
     func programLanes(rows: Int) -> [ProgramLane] {
         let all = state.effects.tracks
         let own = all.count <= rows ? all.count : rows < Self.rowsForSome ? 0 : rows - 1
-        let lanes = all.prefix(own).map { ProgramLane(tracks: [$0], label: $0.impact.program.label) }
+        let lanes = all.prefix(own).map { ProgramLane(tracks: [$0], label: $0.harm.program) }
         let rest = Array(all.dropFirst(own))
         let label = "\(Format.count(rest.count)) \(own == 0 ? "programs" : "more")"
         return rest.isEmpty ? lanes : lanes + [ProgramLane(tracks: rest, label: label)]
@@ -62,30 +62,30 @@ extension ElectionsScreen {
         }
         let width = figuresWidth - 2
         guard width > 0 else { return }
-        let impacts = lane.tracks.map(\.impact)
-        let texts = Self.figures(of: impacts)
+        let harms = lane.tracks.map(\.harm)
+        let texts = Self.figures(of: harms)
         let text = texts.first { $0.cellWidth <= width } ?? texts[texts.count - 1]
-        canvas.text(text, axis.endColumn + 2, row, width: width, .ink(impacts[0].outcome >= .harmed ? .warn : .dim))
+        canvas.text(text, axis.endColumn + 2, row, width: width, .ink(harms[0].outcome >= .harmed ? .warn : .dim))
     }
 
     /// The text beside a lane, from the longest to the shortest.
-    private static func figures(of impacts: [ClientImpact]) -> [String] {
-        let worst = impacts[0]
-        guard impacts.count > 1 else { return [worst.figures] }
-        guard worst.isHarmed else { return [tally(impacts).joined(separator: ", "), tally(impacts)[0]] }
-        let named = "\(worst.program.label), \(worst.figures)"
-        let first = "\(worst.program.label), \(worst.figures.split(separator: ", ")[0])"
-        return ["worst: \(named)", "worst: \(first)", first, tally(impacts)[0]]
+    private static func figures(of harms: [ProgramHarm]) -> [String] {
+        let worst = harms[0]
+        guard harms.count > 1 else { return [worst.figures] }
+        guard worst.isHarmed else { return [tally(harms).joined(separator: ", "), tally(harms)[0]] }
+        let named = "\(worst.program), \(worst.figures)"
+        let first = "\(worst.program), \(worst.figures.split(separator: ", ")[0])"
+        return ["worst: \(named)", "worst: \(first)", first, tally(harms)[0]]
     }
 
     /// The counts by outcome, the worst first: `2 not recovered`, `3 got responses`.
-    private static func tally(_ impacts: [ClientImpact]) -> [String] {
-        let names: [(ClientImpact.Outcome, String)] = [
+    private static func tally(_ harms: [ProgramHarm]) -> [String] {
+        let names: [(ProgramHarm.Outcome, String)] = [
             (.stuck, "not recovered"), (.harmed, "had errors or stalls"), (.unknown, "not seen"),
             (.delayed, "waited under 1 s"), (.unharmed, "got responses"),
         ]
         return names.compactMap { outcome, name in
-            let count = impacts.count { $0.outcome == outcome }
+            let count = harms.count { $0.outcome == outcome }
             return count == 0 ? nil : "\(Format.count(count)) \(name)"
         }
     }
@@ -93,18 +93,20 @@ extension ElectionsScreen {
     /// The programs in the election that is shown. The tone is good only if calls of every program were answered after
     /// the fault. nil: no program existed then.
     func programSentence(of election: Election) -> Sentence.Line? {
-        let impacts = state.effects.impacts
-        guard let worst = impacts.first else { return nil }
-        let cluster = clientSurroundings
-        let own = worst.sentences(in: cluster, suspect: election.previous)
-        let others = Array(impacts.dropFirst())
-        var rests = others.count == 1 ? others[0].sentences(in: cluster, suspect: election.previous) : []
+        if let outside = outsideHarm(of: election) {
+            return Sentence.Line(tone: outside.hasHarm ? .warning : .neutral, texts: outside.texts)
+        }
+        let harms = harms
+        guard let worst = harms.first else { return nil }
+        let own = worst.texts
+        let others = Array(harms.dropFirst())
+        var rests = others.count == 1 ? others[0].texts : []
         if !others.isEmpty {
             let subject = others.count == 1 ? "The other program" : "Other programs"
             rests.append("\(subject): \(Self.tally(others).joined(separator: ", ")).")
         }
         let tone: Sentence.Tone =
-            worst.outcome >= .harmed ? .warning : impacts.contains { $0.outcome == .unknown } ? .neutral : .good
+            worst.outcome >= .harmed ? .warning : harms.contains { $0.outcome == .unknown } ? .neutral : .good
         // The remedy of the worst program matters more than the news of the others.
         let first = worst.outcome >= .harmed ? own.prefix(1) : own[...]
         return Sentence.Line(tone: tone, texts: first.flatMap { text in rests.map { "\(text) \($0)" } } + own)
@@ -118,14 +120,17 @@ extension ElectionsScreen {
     }
 
     /// The rows of the Cost panel: the wait of each harmed program, and the fate of its failed calls.
-    var programCosts: [(title: String, text: String, isBad: Bool)] {
-        state.effects.impacts.filter(\.isHarmed).prefix(3).flatMap { impact in
-            let calls = impact.failedCalls.sorted { $0.doubt != nil && $1.doubt == nil }.prefix(2).map { call in
-                let title = "  \(ClientText.safe(call.operation)) \(Format.text(call.key))"
-                return (title: title, text: ClientText.shortFate(of: call, clients.finding(of: call)), isBad: true)
+    func programCosts(of election: Election) -> [(title: String, text: String, isBad: Bool)] {
+        guard let outside = outsideHarm(of: election) else {
+            return harms.filter(\.isHarmed).prefix(3).flatMap { harm in
+                [(harm.program, harm.figures, harm.failedCount > 0 || harm.silence > .zero)]
+                    + harm.failures.map { ("  " + $0.call, $0.fate, true) }
             }
-            let isBad = impact.failedCount > 0 || impact.absence != nil
-            return [(title: impact.program.label, text: impact.figures, isBad: isBad)] + calls
         }
+        let slowest = outside.slowestCall > .zero ? "≥ \(Format.span(outside.slowestCall))" : nil
+        let counts = [("failed calls", outside.failedCalls), ("failed proposals", outside.failedProposals)]
+        return [("clients' longest wait", slowest ?? "not seen", slowest != nil)]
+            + outside.hangs.map { ("calls sent to \($0.member)", "up to \($0.lengthText)", true) }
+            + counts.filter { $0.1 > 0 }.map { ($0, "≥ \(Format.count($1))", true) }
     }
 }

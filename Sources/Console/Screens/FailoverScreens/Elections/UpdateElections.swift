@@ -13,6 +13,7 @@ enum ElectionsVerb: ScreenVerb {
 
 extension ElectionsScreen {
     mutating func perform(_ verb: Verb) {
+        if verb == .savePage { return openPageForm(state.selection == nil ? nil : shown.map { .moment($0.lostAt) }) }
         guard !endsReplay(verb, isPast: moment != nil) else { return follow() }
         // An election that has just ended gives way to the present, unless the key is about it.
         if state.passing != nil, verb == .open && panel == .nodes || state.entry != nil { follow() }
@@ -47,12 +48,7 @@ extension ElectionsScreen {
         case .earlier: selectElection(1)
         case .later: selectElection(-1)
         case .hold: if state.right == nil { state.right = elections.clock } else { follow() }
-        case .export:
-            let count = Format.plural(Int64(elections.elections.count), "election")
-            overlay = Form(file: "~/elections-\(clockDigits).json", title: "Export elections", hint: "JSON: \(count) with phases, steps and cost; an existing file is not overwritten") { model, path in
-                let content = Array(ElectionsScreen.seen(in: model).exported.utf8)
-                model.send(.export(path, to: path, content))
-            }
+        case .export: openPageForm(asJSON: true)
         case .record:
             guard recordingPath == nil else {
                 send(Errand("recording", receipt: "recording ended") { .record($0, path: nil) })

@@ -12,6 +12,8 @@ package enum Verb: Hashable, ActionVerb {
     indirect case ignoringChoice(Verb)
     case workload, workloadSettings, healAll, slowMotion
     case shop
+    /// Saves the page for a ticket.
+    case savePage
     case replay(ReplayVerb)
     case lesson(LessonVerb)
     case own(OwnVerb)

@@ -25,7 +25,7 @@ struct AuthorRequests: Sendable {
 extension ConsoleUser {
     /// Asks for the authors that are not known yet. They arrive in `clients.authors`.
     package mutating func findAuthors(of revisions: [Revision]) {
-        guard clients.hasLedger, replay == nil else { return }
+        guard clients.hasLedger || cluster.keptDirectory != nil, replay == nil else { return }
         let missing = Set(revisions).filter { clients.authors[$0] == nil }.sorted()
         let wanted = console.authorRequests.take(missing, at: now)
         if !wanted.isEmpty { ask(.clients(.findAuthors(wanted))) }

@@ -18,6 +18,7 @@ extension ConsoleUser {
                 switchWorkload()
             }
         case .workloadSettings: overlay = Form(WorkloadForm(workload.settings, isOn: workload.isOn))
+        case .savePage: openPageForm()
         case .healAll: healAll()
         case .slowMotion: switchSlowMotion()
         case .copyEndpoint: if let selectedMember { send(.copy(selectedMember.endpoint)) }

@@ -5,6 +5,19 @@ import QuarterdeckWidgets
 
 /// The headline of an election, for Elections and the Overview.
 extension ClusterReader {
+    /// The evidence about clients where the members keep no statistics of them. nil: they do.
+    package func outsideHarm(of election: Election) -> OutsideHarm? {
+        if let account = world.harm.account(of: election) { return account.outside }
+        return cluster.kind == .attached ? OutsideHarm() : nil
+    }
+
+    /// A tick needs evidence: calls of every program were answered after the fault, and none was harmed.
+    private func tone(after election: Election) -> Sentence.Tone {
+        let programs: [ProgramHarm] = world.harm.account(of: election)?.programs ?? []
+        let isHarmless: Bool = programs.allSatisfy { $0.outcome == .unharmed || $0.outcome == .delayed }
+        return isHarmless && outsideHarm(of: election) == nil ? .good : .neutral
+    }
+
     /// Who took over and how long writes stopped, or how long they have waited so far.
     package func resultLine(of election: Election, isNumbered: Bool = false) -> Sentence.Line {
         guard let electedAt = election.electedAt else {
@@ -15,7 +28,8 @@ extension ClusterReader {
         if election.isSlowed {
             let length = Format.exact(elapsed(electedAt, in: election))
             let long = "\(takeover). No leader for \(length), by the nodes' clocks."
-            return Sentence.Line(tone: .good, texts: [long, "\(takeover) in \(length).", takeover + "."])
+            return Sentence.Line(
+                tone: tone(after: election), texts: [long, "\(takeover) in \(length).", takeover + "."])
         }
         let change = (isNumbered ? "Election \(election.number): " : "") + takeover + "."
         let outage = election.outageText
@@ -28,7 +42,7 @@ extension ClusterReader {
         if election.check != nil { texts.insert(texts[0] + " No write was lost.", at: 0) }
         guard let wait = election.record.outage?.atLeast else { return Sentence.Line(tone: .neutral, texts: texts) }
         // The usual time limit of a request.
-        return Sentence.Line(tone: wait >= .seconds(5) ? .warning : .good, texts: texts)
+        return Sentence.Line(tone: wait >= .seconds(5) ? .warning : tone(after: election), texts: texts)
     }
 
     package func causeText(of election: Election) -> String {

@@ -1,11 +1,10 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckScreenKit
 
-extension ElectionsScreen {
+extension ClusterReader {
     /// All elections as one JSON document: for a paper, a bug report, another program. Times in microseconds.
-    var exported: String {
+    package var electionsDocument: String {
         var out = IndentedJSONWriter()
         out.object {
             $0.member("format", "quarterdeck elections")
@@ -78,6 +77,18 @@ extension ElectionsScreen {
             out.object("acknowledgedWrites") {
                 $0.member("checked", Int64(check.checked))
                 $0.member("violations", Int64(check.lost))
+            }
+        }
+        out.array("programs") { list in
+            for harm in world.harm.account(of: election)?.programs ?? [] {
+                list.element {
+                    $0.object {
+                        $0.member("program", harm.program)
+                        $0.member("longestWait", harm.wait)
+                        $0.member("failedCalls", Int64(harm.failedCount))
+                        $0.member("text", harm.fact)
+                    }
+                }
             }
         }
         out.member("remark", election.remark)
