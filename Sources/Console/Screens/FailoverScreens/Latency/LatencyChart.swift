@@ -126,7 +126,7 @@ extension LatencyScreen {
 
     private static let shades: [Unicode.Scalar] = ["░", "▒", "▓", "█"]
 
-    /// Each stands right of the chart, at its height.
+    /// Each is right of the chart, at its height.
     private func drawPercentiles(_ canvas: inout Canvas, _ rect: Rect) {
         guard rect.rows >= 2, let sum = state.sum, let tail = sum.percentile(0.99), let median = sum.percentile(0.5)
         else { return }

@@ -9,7 +9,7 @@ struct LatencyLayout: Hashable {
     var members = Rect.empty
     var callers = Rect.empty
     var slow = Rect.empty
-    /// The way of the selected slow call. Except on large screens, it takes the place of the parts.
+    /// The way of the selected slow call. Except on large screens, it takes the place of the nodes.
     var way = Rect.empty
     /// Except on large screens, the two lists share one place.
     var tabs: PanelTabs?
@@ -56,7 +56,7 @@ struct LatencyLayout: Hashable {
         } else {
             let tabs = PanelTabs([.init(.callers, "Programs"), .init(.slow, "Slowest calls")], in: lists, focus: focus)
             (callers, slow, self.tabs) = (tabs.place(of: .callers), tabs.place(of: .slow), tabs)
-            if hasWay, focus == .slow { swap(&way, &parts) }
+            if hasWay, focus == .slow { swap(&way, &members) }
         }
     }
 }

@@ -29,11 +29,11 @@ struct LatencyScreen: Screen {
 
     func places(_ body: Rect) -> [(panel: Panel, rect: Rect)] {
         let layout = layout(body)
-        // The trace of a slow call is its parts.
-        let parts = layout.parts.isEmpty && !layout.chart.isEmpty ? layout.way : layout.parts
+        // The way of a slow call may be drawn in the place of the nodes.
+        let members = layout.members.isEmpty && !layout.chart.isEmpty ? layout.way : layout.members
         return [
-            (.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow), (.parts, parts),
-            (.members, layout.members),
+            (.heat, layout.chart), (.callers, layout.callers), (.slow, layout.slow), (.parts, layout.parts),
+            (.members, members),
         ]
     }
 
