@@ -31,7 +31,7 @@ extension Canvas {
         return place
     }
 
-    /// A panel that is drawn over a screen, such as a form. Its corners tell it from the panels behind it.
+    /// A panel that is drawn over a screen, such as a form. Its corners differ from those of other panels.
     /// - Returns: all of the inside of its frame.
     package mutating func overlay(_ rect: Rect, title: String, right: [Span] = []) -> Rect {
         fill(rect)

@@ -1,6 +1,6 @@
 import Base
 
-/// What the metrics and logs of members prove about their clients. Every figure is a lower bound.
+/// The harm to clients that the members' metrics and logs prove. Every figure is a lower bound.
 package struct OutsideHarm: Hashable, Codable, Sendable {
     /// A member that neither served its clients nor closed their connections.
     package struct Hang: Hashable, Codable, Sendable {

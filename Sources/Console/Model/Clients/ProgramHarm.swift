@@ -1,6 +1,6 @@
 import Base
 
-/// What one program suffered from a fault or an election. Times are those of the nodes' clocks.
+/// One program's harm from a fault or an election. Times are those of the nodes' clocks.
 package struct ProgramHarm: Hashable, Codable, Sendable {
     /// The worst comes last. Recordings store these names.
     package enum Outcome: String, CaseIterable, Comparable, Codable, Sendable {

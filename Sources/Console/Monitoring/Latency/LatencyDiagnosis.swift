@@ -86,7 +86,7 @@ package struct LatencyDiagnosis: Hashable, Sendable {
     private func explained(_ history: LatencyHistory, _ cluster: ClusterState) -> LatencyDiagnosis {
         var result = self
         var seconds: Range<Second> = now
-        // The metrics and probes of one second at a cursor are too few to tell the parts apart.
+        // The metrics and probes of one second at a cursor are too few to distinguish the parts.
         if let slowdown, slowdown.isOver, !cluster.isPushed, now.length < Self.nowSpan / 2 {
             let around = now.lowerBound.earlier(by: Self.nowSpan / 2)..<now.upperBound.later(by: Self.nowSpan / 2)
             seconds = around.clamped(to: slowdown.seconds)

@@ -9,7 +9,7 @@ import QuarterdeckPlatform
 import QuarterdeckSystem
 import Synchronization
 
-/// What a session remembers without being asked: the lines of a recorder, its faults, the accounts of their harm, and
+/// The memory that a session keeps unasked: the lines of a recorder, its faults, the accounts of their harm, and
 /// in a playground the authors of revisions. It makes the pages from them.
 actor SessionMemory {
     /// The folder in a playground's directory.
