@@ -57,6 +57,13 @@ import Testing
         #expect("\(commands)".contains("\(Array(Self.report.markdown.utf8))"))
     }
 
+    @Test func aNameForJSONGetsTheElections() {
+        var session = Scene.play(.elections, Size(columns: 80, rows: 24))
+        session.type("oall.json\n")
+        let content = Array(session.model.electionsDocument.utf8)
+        #expect(session.consoleCommands.contains { if case .export(_, "all.json", content) = $0 { true } else { false } })
+    }
+
     @Test func aTimeOpensThePastAndOneOutsideOfTheRecordingIsRefused() {
         var model = Self.session().session.model
         func type(_ text: String) -> [Command] { text.flatMap { update(&model, .key($0 == "\n" ? KeyPress(.enter) : KeyPress($0)), at: model.now) } }

@@ -15,7 +15,7 @@ private struct PageForm: FormContent {
 
     func submit(in model: inout Model) throws(Refusal) {
         if file.text.isEmpty { throw file.refusal("a file name is missing") }
-        guard content.choice == 0 else {
+        guard content.choice == 0, !file.text.hasSuffix(".json") else {
             if file.text.hasSuffix(".md") { throw file.refusal("this is JSON: give a name such as elections.json") }
             return model.send(.export(file.text, to: file.text, Array(model.electionsDocument.utf8)))
         }
