@@ -22,7 +22,8 @@ final class ClientCertificates {
     private let loop: any EventLoop
     private let settings: ClientConfiguration.TLS
     private let logger: Logger
-    private var protocols = ["h2"]
+    private let protocols: [String]
+    private let byHost: [String: ClientCertificates]
     private var loaded: LoadedCertificates?
     private var reading = Reading.none
     private var timer: Scheduled<Void>?
@@ -30,25 +31,29 @@ final class ClientCertificates {
     private var lastFault: EtcdError?
 
     /// Reads the files, if any endpoint of the configuration needs them.
-    init(loop: any EventLoop, configuration: ClientConfiguration) throws(EtcdError) {
-        self.loop = loop
-        settings = configuration.tls ?? .init()
-        logger = configuration.logger
+    convenience init(loop: any EventLoop, configuration: ClientConfiguration) throws(EtcdError) {
+        self.init(loop: loop, configuration: configuration, protocols: ["h2"])
         if configuration.tls != nil || configuration.endpoints.contains(where: { $0.isTLS == true }) {
             loaded = try LoadedCertificates(settings)
         }
     }
 
-    /// For other protocols than gRPC. The first connection reads the files.
+    /// The first connection reads the files.
     init(loop: any EventLoop, configuration: ClientConfiguration, protocols: [String]) {
         self.loop = loop
         settings = configuration.tls ?? .init()
         logger = configuration.logger
         self.protocols = protocols
+        byHost = configuration.hostTLS.mapValues { tls in
+            var own = configuration
+            (own.tls, own.hostTLS) = (tls, [:])
+            return ClientCertificates(loop: loop, configuration: own, protocols: protocols)
+        }
     }
 
     /// Calls `answer` with what a new connection should use, at once or later.
-    func context(_ answer: @escaping Answer) {
+    func context(for endpoint: Endpoint, _ answer: @escaping Answer) {
+        if let own = endpoint.tlsHost(override: nil).flatMap({ byHost[$0] }) { return own.context(for: endpoint, answer) }
         if let loaded, !settings.hasFiles { return answer(.success(loaded.context)) }
         switch reading {
         case .running(let others): reading = .running(others + [answer])

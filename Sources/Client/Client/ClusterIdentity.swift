@@ -60,6 +60,17 @@ public struct EndpointIdentity: Hashable, Sendable {
     private var clientURLs: [String]? { members?.first { $0.id == memberID }?.clientURLs }
 }
 
+/// The servers that further connections to one endpoint reach.
+package struct BalancedMembers: Sendable {
+    package var others: [EndpointIdentity]
+    /// Each listed member has responded, and yet some connections have reached no member.
+    package var hasStranger: Bool
+
+    package init(_ others: [EndpointIdentity], hasStranger: Bool = false) {
+        (self.others, self.hasStranger) = (others, hasStranger)
+    }
+}
+
 /// The endpoints of a client lead to more than one cluster.
 public struct ClusterMismatch: Error, Hashable, Sendable, CustomStringConvertible {
     /// The answers, grouped by cluster.
@@ -103,8 +114,8 @@ extension EtcdClient {
         let results = await endpoints.concurrentMap { endpoint -> Result<[EndpointIdentity], any Error> in
             do {
                 let identity = try await self.identity(at: endpoint, timeout: timeout)
-                let others = await self.others(behind: identity, timeout: timeout)
-                return .success([identity] + others)
+                let balanced = await self.others(behind: identity, timeout: timeout)
+                return .success([identity] + balanced.others)
             } catch {
                 return .failure(error)
             }
@@ -139,8 +150,8 @@ extension EtcdClient {
     private static let (samplesInWave, maxWaves) = (4, 6)
 
     /// The other members that new connections to the same endpoint reach.
-    package func others(behind known: EndpointIdentity, timeout: TimeSpan) async -> [EndpointIdentity] {
-        guard !known.isAdvertised else { return [] }
+    package func others(behind known: EndpointIdentity, timeout: TimeSpan) async -> BalancedMembers {
+        guard !known.isAdvertised else { return BalancedMembers([]) }
         let presentToken: String? = await withCheckedContinuation { continuation in
             core.loop.execute { [core] in
                 continuation.resume(returning: core.presentToken.map { String(decoding: $0.value, as: UTF8.self) })
@@ -164,6 +175,7 @@ extension EtcdClient {
             }
         }
         var found = [known]
+        var hasFailed = false
         for _ in 0..<EtcdClient.maxWaves {
             let wave = await Array(0..<EtcdClient.samplesInWave).concurrentMap { [configuration] _ in
                 await sample(token: configuration.token)
@@ -172,10 +184,11 @@ extension EtcdClient {
             where !found.contains(where: { $0.memberID == identity.memberID && $0.clusterID == identity.clusterID }) {
                 found.append(identity)
             }
+            hasFailed = hasFailed || wave.contains(nil)
             // A member that does not answer would cost the whole timeout in each wave.
             if found.count == 1 || wave.count(where: { $0 == nil }) > 1 { break }
         }
-        return Array(found.dropFirst())
+        return BalancedMembers(Array(found.dropFirst()), hasStranger: hasFailed && found.count == known.members?.count)
     }
 }
 

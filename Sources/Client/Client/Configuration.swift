@@ -93,6 +93,8 @@ public struct ClientConfiguration: Sendable {
     package var resolver: (any Resolver & Sendable)?
     /// Leads connections to the endpoints through a tunnel. nil: this machine reaches them itself.
     package var route: (any ConnectionRoute)?
+    /// Replaces `tls` for these hosts. Each node of a cluster may have certificates of its own.
+    package var hostTLS: [String: TLS] = [:]
     /// Gets the connections to loopback ports that are unused in this container. nil: no connection is passed on.
     package var containerHost: ContainerHost? = ContainerHost.ofProcess
     /// A Quarterdeck node that is not ready shows its status and its members, if it can check the login.

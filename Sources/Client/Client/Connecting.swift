@@ -16,7 +16,7 @@ extension ClientConfiguration {
     ) -> EventLoopFuture<any Channel> {
         // On the loop: elsewhere the channel may become active before its handlers are added, which then never send anything.
         guard loop.inEventLoop else { return loop.flatSubmit { connect(to: endpoint, tls: tls, on: loop, timeout: timeout, initialize) } }
-        let host = endpoint.tlsHost(override: self.tls?.serverName)
+        let host = endpoint.tlsHost(override: self.tls(for: endpoint)?.serverName)
         @Sendable func open(_ address: Endpoint.Address) -> EventLoopFuture<any Channel> {
             let bootstrap = ClientBootstrap(group: loop).connectTimeout(timeout).resolver(resolver)
             return switch address {

@@ -39,7 +39,7 @@ final class Dialer {
         connection.onTooManyPings = { [weak self] in self?.calmDown($0) }
 
         if isTLS {
-            certificates.context { [weak self] in
+            certificates.context(for: endpoint) { [weak self] in
                 switch $0 {
                 case .success(let context): self?.connect(connection, context)
                 case .failure(let error): connection.close("\(error)")

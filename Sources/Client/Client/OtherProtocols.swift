@@ -3,6 +3,8 @@ import QuarterdeckTLS
 // For what is asked of the same servers in another way than by gRPC, such as their metrics.
 
 extension ClientConfiguration {
+    package func tls(for endpoint: Endpoint) -> TLS? { endpoint.tlsHost(override: nil).flatMap { hostTLS[$0] } ?? tls }
+
     /// The client's own trust, certificate and key, for other protocols than HTTP/2.
     package func tlsContext(protocols: [String]) throws(EtcdError) -> TLSContext {
         let settings = tls ?? .init()

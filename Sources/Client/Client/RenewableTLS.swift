@@ -16,10 +16,10 @@ package final class RenewableTLS: @unchecked Sendable {
     }
 
     /// The context for a new connection. Throws `EtcdError.configuration` if the files have never been usable.
-    package func context() async throws -> TLSContext {
+    package func context(for endpoint: Endpoint) async throws -> TLSContext {
         let promise = loop.makePromise(of: TLSContext.self)
         loop.execute {
-            self.certificates.context { result in
+            self.certificates.context(for: endpoint) { result in
                 switch result {
                 case .success(let context): promise.succeed(context)
                 case .failure(let error): promise.fail(error)

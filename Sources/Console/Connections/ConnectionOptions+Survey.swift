@@ -21,6 +21,9 @@ extension ConnectionOptions {
         guard let cluster = try openedCluster() else {
             let first = try? Endpoint(self.endpoints.first ?? "")
             survey.localCommand = localCommand
+            let remote = self.endpoints.flatMap { (try? ClientConfiguration($0).endpoints) ?? [] }
+                .filter { !$0.isOnThisMachine }.compactMap { $0.tlsHost(override: nil) }
+            if !remote.isEmpty { survey.hosts = Set(remote).sorted() }
             survey.probesFromNode = self.endpoints.count == 1 && first?.isOnThisMachine == true
             return survey == Survey() ? nil : (survey, [:])
         }
@@ -34,6 +37,7 @@ extension ConnectionOptions {
             member.dataDirectory = configured.dataDirectory
             member.hasNode = configured.hasNode
             member.isPod = configured.isStaticPod
+            member.inspection = configured.inspection
             survey.members.append(member)
             endpoints[member.name] = endpoints[member.name] ?? configured.endpoints.first
         }

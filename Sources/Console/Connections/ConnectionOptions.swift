@@ -127,13 +127,16 @@ extension ConnectionOptions {
             configuration.user = "root"
             configuration.password = password
         }
-        guard var tls = cluster.tls else { return configuration }
-        if let own = configuration.tls {
-            if own.caFile != nil { (tls.caFile, tls.caPEM) = (own.caFile, nil) }
-            if own.certificateFile != nil { (tls.certificateFile, tls.keyFile, tls.certificatePEM, tls.keyPEM) = (own.certificateFile, own.keyFile, nil, nil) }
-            tls.skipsVerification = own.skipsVerification
+        let own = configuration.tls
+        func merged(_ fetched: ClientConfiguration.TLS) -> ClientConfiguration.TLS {
+            guard var tls = own else { return fetched }
+            if tls.caFile == nil { tls.caPEM = fetched.caPEM }
+            if tls.certificateFile == nil { (tls.certificatePEM, tls.keyPEM) = (fetched.certificatePEM, fetched.keyPEM) }
+            tls.serverName = fetched.serverName
+            return tls
         }
-        configuration.tls = tls
+        configuration.tls = cluster.tls.map(merged) ?? own
+        configuration.hostTLS = cluster.hostTLS.mapValues(merged)
         return configuration
     }
 

@@ -49,12 +49,21 @@ extension FatalLine {
         self.init(text: shown, cause: LogSign(line) == .diskFull ? .diskFull : other)
     }
 
+    /// The same end, after Go has reported it as a panic.
+    package var asPanic: FatalLine {
+        let others = ["permission denied", "not permitted", "read-only file", "too many open", "allocate", "downgrade"]
+        return cause == nil && !others.contains(where: text.contains) ? FatalLine(text: text, cause: .panic) : self
+    }
+
     /// Whether the supervisor wrote it. The member's own line says more.
     package var isSupervisors: Bool { SupervisorLine(text) != nil }
 }
 
 extension LogLine {
     package var isStackTrace: Bool { text.hasPrefix("goroutine ") }
+    package var isPanic: Bool { text.hasPrefix("panic: ") || text.hasPrefix("fatal error: fault") }
+    /// The process of an attached member wrote it, and not its supervisor or Go's runtime.
+    package var isMembersOwn: Bool { source != nil && part != "process" }
     /// The member has started successfully, which makes earlier fatal lines obsolete.
     package var isReady: Bool { RunLog.ready.contains(where: text.hasPrefix) }
     /// The member has loaded its data. It may wait for a quorum now.
@@ -66,5 +75,5 @@ extension LogLine {
     /// Whether it decides about the `FatalLine` of its member, or the number of its starts.
     package var concernsEnding: Bool { isReady || hasLoaded || isStart || FatalLine(self) != nil }
     /// The same for all that a live log shows about its member.
-    package var concernsState: Bool { concernsEnding || isWaiting || PeerError(self) != nil }
+    package var concernsState: Bool { concernsEnding || isWaiting || PeerError(self) ?? PeerError(other: self) != nil }
 }

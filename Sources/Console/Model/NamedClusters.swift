@@ -59,6 +59,7 @@ extension NamedCluster {
         guard let sight else { return nil }
         if let worst = sight.worst { return ClusterHealth(status: sight.isUrgent ? .critical : .warning, text: worst.cause, identity: "\(worst.kind)") }
         guard sight.refusal != nil || sight.quorum != .holds else {
+            if let text = sight.health?.silence { return ClusterHealth(status: .unknown, text: text, identity: "voters") }
             return ClusterHealth(status: .ok, text: sight.health?.gapTexts.first ?? "", identity: "")
         }
         if sight.refusal == ServiceError.userEmpty.message {

@@ -46,7 +46,7 @@ package struct AlertTimer: Sendable {
         }
         var found: [Problem] = cluster.problems(at: now, faults: faults)
         if found.isEmpty, !cluster.isSeen, cluster.kind == .attached, cluster.file == nil {
-            let remedy: String = "Look at the members, and at the network between here and them."
+            let remedy: String = Inquiry(cluster: cluster, members: []).text
             found = [Problem(.unanswered, .critical, cause: "No member has answered yet.", remedy: remedy)]
         }
         let lasting: [Alert] = advance(with: found, at: now)

@@ -88,7 +88,7 @@ struct CountRules {
             Alert(
                 .leaderChanges, .warning, since: first.at,
                 reason: "\(count) leader changes within \(Format.age(now.since(first.at))).",
-                remedy: "Look at the disks, the load and the network of the members.")
+                remedy: "Elections (view 4) has the cause of each.")
         ]
     }
 

@@ -27,9 +27,9 @@ extension Problem.Kind {
 
 extension [Problem] {
     /// The worst first. Problems of the same severity keep their order, but a bad release stands for months, and must
-    /// not hide today's trouble.
+    /// not hide today's trouble. Nor must a count of earlier trouble.
     package var sortedBySeverity: [Problem] {
-        func rank(_ problem: Problem) -> Int { problem.kind == .badRelease ? 0 : 1 }
+        func rank(_ problem: Problem) -> Int { problem.kind == .badRelease ? 0 : problem.isRecurring ? 1 : 2 }
         return sorted { ($0.severity, rank($0)) > ($1.severity, rank($1)) }
     }
 }

@@ -176,8 +176,7 @@ struct SpeedRules {
         var found: Alert = alert(.slowFsync, of: name, "\(name)'s disk is slow \(value)", CauseEvidence.diskRemedy)
         if !hasFault, verdict != .disk {
             if !isSteady, !process.isProbed { isUndecided = true }
-            let remedy: String = "Look at its CPU limit and its machine's load first, then at its disk."
-            found = alert(.slowMember, of: name, "\(name)'s processor or disk is slow \(value)", remedy)
+            found = alert(.slowMember, of: name, "\(name)'s processor or disk is slow \(value)", "")
         }
         if time > DiskRule.criticalStall { found.severity = .critical }
         return found
@@ -193,8 +192,7 @@ struct SpeedRules {
         let part: String = isStarved ? "processor or disk" : "database"
         return alert(
             isStarved ? .slowMember : .slowCommit, of: member.name,
-            "\(member.name)'s \(part) is slow (commits over \(Self.text(time)))",
-            "Look at its processor and disk, and at how much is written at once.")
+            "\(member.name)'s \(part) is slow (commits over \(Self.text(time)))", "")
     }
 
     /// A long round trip from here to all members is not the cluster's problem, until calls nearly time out.
@@ -206,8 +204,7 @@ struct SpeedRules {
         return members.compactMap { member in
             level(of: slots(.status, of: member), above: limit, \.histogram.mean).map {
                 alert(
-                    .slowMember, of: member.name, "\(member.name) responds slowly (Status takes \(Self.text($0)))",
-                    "Look at its processor, memory and disk, and at the network between here and it.")
+                    .slowMember, of: member.name, "\(member.name) responds slowly (Status takes \(Self.text($0)))", "")
             }
         }
     }

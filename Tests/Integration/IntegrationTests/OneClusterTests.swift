@@ -79,7 +79,7 @@ extension Integration {
                 let status = try await client.status(options: options)
                 let list = try await client.members(options: options)
                 let known = try #require(EndpointIdentity(endpoint, status: status, list: list))
-                let others = await client.others(behind: known, timeout: .seconds(30))
+                let others = await client.others(behind: known, timeout: .seconds(30)).others
                 await client.close()
                 #expect(!others.isEmpty)
             }

@@ -119,6 +119,13 @@ import Testing
         #expect(knowledge.cluster.members[1].fatalLine == nil)
     }
 
+    @Test func aMemberWithoutAStreamIsPolledWhileTheOthersPush() {
+        var knowledge = Self.attached()
+        knowledge.apply(.streamOpened(1), at: Self.at(10))
+        knowledge.apply(.status(Self.status(2, leader: 0, term: 2), sentAt: nil), at: Self.at(20))
+        #expect(knowledge.cluster.members[1].hearsLeader == false)
+    }
+
     /// A state overtook the events that led to it.
     @Test func candidacyThatIsWonAlreadyIsNoLossOfTheLeader() {
         var knowledge = Self.playground()

@@ -51,6 +51,22 @@ struct SSHTunnelTests {
         }
     }
 
+    @Test(arguments: [false, true]) func eachMemberIsReachedWithTheCertificatesOfItsNode(isReversed: Bool) async throws {
+        try await NodeLab.with { lab in
+            try await NodeLab.with(advertised: "localhost", hasSSH: false) { other in
+                let nodes = [lab, other].map { TunnelAddress.SSHNode(host: "cp1", manifest: $0.manifest) }
+                let cluster = try Tunnels.open(.nodes(isReversed ? nodes.reversed() : nodes), Self.nothingGiven, asks: false)
+                var configuration = ClientConfiguration(endpoints: cluster.endpoints)
+                (configuration.tls, configuration.hostTLS, configuration.route) = (cluster.tls, cluster.hostTLS, cluster.route)
+                (configuration.dialTimeout, configuration.requestTimeout) = (.seconds(20), .seconds(30))
+                let client = try EtcdClient(configuration: configuration)
+                #expect(cluster.endpoints.count == 2)
+                for endpoint in cluster.endpoints { _ = try await client.status(of: endpoint) }
+                await client.close()
+            }
+        }
+    }
+
     @Test func oneOfSeveralNodesIsEnough() async throws {
         try await NodeLab.with(members: 3) { lab in
             let nodes = ["gone", "cp1"].map { TunnelAddress.SSHNode(host: $0, manifest: lab.manifest) }

@@ -90,7 +90,52 @@ import Testing
     @Test func aMachineThatIsGoneLeadsToItsRemoval() {
         let remedy = Self.cluster(nodes: [1], silent: [3]).problems(at: Self.now)[0].remedy
         #expect(
-            remedy.hasSuffix("If the machine is gone for good, remove cp3: D in Members, or etcdctl member remove 3."))
+            remedy.hasPrefix("If its machine is gone for good, remove cp3: D in Members, or etcdctl member remove 3."))
+        #expect(remedy.hasSuffix("To see more: quarterdeck attach ssh://ann@cp1 ssh://ann@cp3"))
+    }
+
+    @Test func aFailedJoinIsALostQuorumWithItsRecovery() throws {
+        var cluster = Self.cluster(nodes: [1], silent: [2, 3])
+        cluster.members = [cluster.members[0], MemberState(id: 2, name: "2", endpoint: "no client URL")]
+        cluster.members[1].clientURLs = []
+        cluster.metricAlerts = [Alert(.slowCalls, .warning, since: Self.start, reason: "Reads stalled.", remedy: "")]
+        let problems = cluster.problems(at: Self.now)
+        try #require(problems.map(\.kind) == [.noQuorum], "\(problems)")
+        #expect(problems[0].cause.hasSuffix("2 has not joined.") && !problems[0].remedy.contains("D in Members"))
+        #expect(
+            problems[0].remedy.contains("continue with cp1 alone") && Self.page(cluster).contains("--force-new-cluster")
+        )
+    }
+
+    @Test func aMemberThatRespondsIsNotCalledUnjoined() {
+        var cluster = Self.cluster(nodes: [1], silent: [])
+        cluster.members[1].clientURLs = []
+        #expect(cluster.problems(at: Self.now).isEmpty)
+    }
+
+    @Test func noClusterIsForcedBesideAMemberThatFailsAHandshake() {
+        var cluster = Self.cluster(nodes: [1, 2, 3], silent: [2, 3])
+        #expect(Self.page(cluster).contains("--force-new-cluster"))
+        cluster.members[1].presence.reason = "TLS: the server's certificate is not trusted"
+        #expect(!Self.page(cluster).contains("--force-new-cluster"))
+    }
+
+    @Test func withoutACauseTheNewestErrorAndOneCommandAreGiven() {
+        var cluster = Self.cluster(nodes: [1, 2, 3], silent: [3])
+        cluster.survey?.members[2].inspection = "ssh cp3 ps"
+        cluster.members[2].loggedTrouble = LoggedTrouble()
+        cluster.members[2].loggedTrouble?.errors = [PeerError(.other, text: "slow fdatasync", at: Self.now)]
+        let health = cluster.health(at: Self.now)
+        #expect(health.sentence.hasPrefix("Has a quorum: cp1 and cp2. cp3 has not answered from its own node"))
+        #expect(health.sentence.hasSuffix("cp3 logs: \"slow fdatasync\"."))
+        #expect(health.problems[0].remedy.hasSuffix("To see more: ssh cp3 ps"))
+    }
+
+    @Test func directEndpointsLeadToTheNodes() {
+        var cluster = ClusterState(name: "a", kind: .attached, connection: .lost(since: Self.now, reason: "no answer"))
+        cluster.survey = Survey()
+        cluster.survey?.hosts = ["a", "b"]
+        #expect(cluster.lastWords(at: Self.now) == ["To see more: quarterdeck attach ssh://a ssh://b"])
     }
 
     @Test func aMemberWithAnotherClusterIDIsNotToBeStarted() {
@@ -100,7 +145,7 @@ import Testing
         cluster.members[0].loggedTrouble = LoggedTrouble()
         cluster.members[0].loggedTrouble?.peerError = PeerError(.clusterID, text: "cluster ID mismatch", at: Self.now)
         let problem = cluster.problems(at: Self.now).first { $0.kind == .notStarted(4) }
-        #expect(problem?.cause.contains("cluster ID mismatch") == true && problem?.remedy.hasPrefix("Stop it") == true)
+        #expect(problem?.cause.contains("cluster ID mismatch") == true && problem?.remedy.hasPrefix("Stop 4") == true)
     }
 
     @Test func aPodThatIsDownLeadsToKubelet() {

@@ -73,6 +73,8 @@ struct AlertsReport {
         var cluster: String
         /// `ok`, `warning`, `critical` or `unknown`.
         var status: String
+        /// The headline of the console.
+        var summary: String
         var alerts: [Line]
         /// Facts that are good to know, and no reason for an alert.
         var notes: [String]
@@ -158,10 +160,11 @@ struct AlertsReport {
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
             let document = Document(
-                cluster: cluster.name, status: status, alerts: lines, notes: notes, unknown: unknown,
+                cluster: cluster.name, status: status, summary: health.sentence, alerts: lines, notes: notes, unknown: unknown,
                 claims: health.claimLines, mayFail: health.mayFail)
             AlertsReport.say(String(decoding: try encoder.encode(document), as: UTF8.self))
         } else {
+            if let writes = health.writes, status != "ok" { Say.complain(writes) }
             for alert in alerts { AlertsReport.say("\(alert.severity.rawValue.padded(8))  \(alert.rule.rawValue)  \(alert.reason) \(alert.remedy)") }
             for note in notes { Say.complain("note: \(note)") }
             for reason in unknown { Say.complain("not known: \(reason)") }

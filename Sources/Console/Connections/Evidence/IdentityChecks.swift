@@ -85,6 +85,11 @@ struct IdentityChecks: Sendable {
         for member in members where member.endpointStatus?.identity == nil {
             checks.add(.endpoints, .unchecked, [member.id], member.absence)
         }
+        for endpoint in directory.given where directory.balancers[endpoint]?.found.hasStranger == true {
+            guard directory[endpoint]?.identity != nil else { continue }
+            let text = "\(endpoint.text) leads some connections to a server that is not a member of this cluster"
+            checks.suspect(.connections, [], text, milliseconds: ServiceChecks.graceMilliseconds, key: text)
+        }
         if checksStrays, directory.isListed { checkStrays(members, directory, into: &checks) }
     }
 

@@ -57,7 +57,7 @@ enum PageChecks {
     static func checkDescriptors(_ members: [ProbedMember], into checks: inout RoundChecks) {
         var shares: [Int] = []
         for member in members {
-            guard let page = member.metrics, let (open, limit) = page.reading.descriptors else {
+            guard let (open, limit) = member.metrics?.reading.descriptors ?? member.descriptors else {
                 let reason =
                     member.metrics == nil ? member.metricsAbsence : "\(member.name) does not report its limit"
                 checks.add(.descriptors, .unchecked, [member.id], reason)
@@ -66,7 +66,7 @@ enum PageChecks {
             shares.append(open * 100 / limit)
             guard open * 100 / limit >= Thresholds.descriptorPercent else { continue }
             let text = "\(member.name) has \(Format.count(Int64(open))) of \(Format.count(Int64(limit))) files open"
-            checks.add(.descriptors, .fails, [member.id], text, at: page.at)
+            checks.add(.descriptors, .fails, [member.id], text, at: member.metrics?.at)
         }
         guard let most = shares.max(), most < Thresholds.descriptorPercent else { return }
         checks.add(.descriptors, .holds, members.ids, "open files reach \(most) % of the limit")

@@ -17,6 +17,8 @@ struct ProbedMember: Sendable {
     var isGiven = false
     /// It has refused a read for a token that the cluster gave out.
     var rejectsToken = false
+    /// From a recent page, which a silent member may still serve on its metrics port.
+    var descriptors: (open: Int, limit: Int)?
 
     var id: MemberID { known.id }
     var name: String { known.name.isEmpty ? Format.hex(id) : known.name }

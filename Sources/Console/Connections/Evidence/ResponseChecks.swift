@@ -11,15 +11,15 @@ struct ResponseChecks: Sendable {
     mutating func check(_ members: [ProbedMember], _ verdict: ClusterVerdict, into checks: inout RoundChecks) {
         for member in members {
             // A member that the cluster has lost is a problem of its own.
-            guard verdict[member.id]?.works == true else { continue }
+            guard let found = verdict[member.id], !found.isMissing else { continue }
             // Authentication was switched on. The problems then ask for a login.
             guard member.endpointStatus?.response.refusal?.cause != .anonymous else { continue }
             let text: String
-            if withStatus.contains(member.id), let reason = member.silence?.reason ?? member.endpointStatus?.refusal {
-                text = "\(member.name) has stopped answering this machine (\(reason))"
-            } else if member.isGiven, let silence = member.silence, silence.cause == .unknown {
-                // The user's programs probably wait at this address too.
-                text = "\(member.name) does not answer at its endpoint (\(silence.reason))"
+            // The user's programs probably wait at a given address too.
+            if member.isGiven || withStatus.contains(member.id), let reason = member.silence?.reason {
+                text = "\(member.name) does not respond \(found.vantage) (\(reason))"
+            } else if withStatus.contains(member.id), let reason = member.endpointStatus?.refusal {
+                text = "\(member.name) has stopped reporting its state (\(reason))"
             } else if withPage.contains(member.id), let reason = member.page?.failure {
                 text = "\(member.name)'s /metrics cannot be read any more (\(reason))"
             } else {

@@ -42,7 +42,7 @@ package struct MetricsProbe: Sendable {
         guard endpoint.isTLS ?? (configuration.tls != nil) else { return nil }
         guard let credentials else { throw Failure(description: "it needs TLS") }
         do {
-            return try await credentials.context()
+            return try await credentials.context(for: endpoint)
         } catch {
             throw Failure(description: "\(error)")
         }
@@ -63,7 +63,7 @@ package struct MetricsProbe: Sendable {
         at endpoint: Endpoint, path: String = "/metrics", onConnect: (@Sendable () -> Void)? = nil
     ) async throws(Failure) -> Page {
         let tunnel = path == "/metrics" ? configuration.route as? TunnelRoute : nil
-        let endpoint = tunnel?.metricsEndpoint(of: endpoint) ?? endpoint
+        let endpoint = tunnel?.metrics[endpoint.address] ?? endpoint
         do {
             if onConnect == nil, let channel = idle.take(endpoint) {
                 do {

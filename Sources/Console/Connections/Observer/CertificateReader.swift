@@ -36,7 +36,7 @@ struct CertificateReader: Sendable {
     /// The client's certificate and its authority, as far as they can be read. A bundle may keep an old
     /// authority that signs nothing, so without a known use only the one that ends last counts.
     func ofFiles() -> [CertificateDates] {
-        let trusted = trusted
+        let trusted = Self.trusted(configuration.tls)
         let file = configuration.tls?.certificateFile
         let path = CertificatePath(Self.certificates(in: file, or: configuration.tls?.certificatePEM), trusted: trusted)
         let own = path.flatMap { ([$0.leaf] + $0.intermediates).min { $0.notAfter < $1.notAfter } }
@@ -54,7 +54,7 @@ struct CertificateReader: Sendable {
         } catch {
             return .noResponse(Silence(.noConnection, ClientConfiguration.reason(error)))
         }
-        guard let path = CertificatePath(presented, trusted: trusted) else {
+        guard let path = CertificatePath(presented, trusted: Self.trusted(configuration.tls(for: endpoint))) else {
             return .noResponse(Silence(.noConnection, "it presents no certificate that can be read"))
         }
         // A client ignores the copy of a root that a server sends along.
@@ -69,8 +69,8 @@ struct CertificateReader: Sendable {
                 allowsServer: path.mayBeUsed(by: .server), allowsClient: path.mayBeUsed(by: .client)))
     }
 
-    private var trusted: [X509Certificate] {
-        Self.certificates(in: configuration.tls?.caFile, or: configuration.tls?.caPEM)
+    private static func trusted(_ tls: ClientConfiguration.TLS?) -> [X509Certificate] {
+        certificates(in: tls?.caFile, or: tls?.caPEM)
     }
 
     /// Empty: there is no such file now. The client itself reports that with its next connection.
@@ -92,7 +92,7 @@ struct CertificateReader: Sendable {
 
     private func chain(at endpoint: Endpoint) async throws -> [X509Certificate] {
         var trusting = configuration
-        trusting.tls = configuration.tls ?? ClientConfiguration.TLS()
+        trusting.tls = configuration.tls(for: endpoint) ?? ClientConfiguration.TLS()
         trusting.tls?.skipsVerification = true
         let context = try trusting.tlsContext(protocols: ["h2", "http/1.1"])
         let loop = MultiThreadedEventLoopGroup.singleton.next()

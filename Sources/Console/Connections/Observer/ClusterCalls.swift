@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckTunnels
 
 /// Sends an `Observer`'s probes to a real cluster. Every call has a timeout, and none waits for a login.
 struct ClusterCalls: Sendable {
@@ -13,6 +14,7 @@ struct ClusterCalls: Sendable {
     private let timeout: TimeSpan
     private let statusTimeout: TimeSpan
     private let timeouts: ProbeTimeouts
+    private let ports: MemberPorts
     private let reader: LinearizableRead
     private let metrics: MetricsProbe
     private let certificates: CertificateReader
@@ -30,6 +32,7 @@ struct ClusterCalls: Sendable {
         nodes = options.nodes
         statusTimeout = options.polling.isContinuous ? .milliseconds(Observer.Polling.pollMilliseconds.normal) : timeout
         timeouts = ProbeTimeouts(longest: client.configuration.requestTimeout)
+        ports = MemberPorts(loopbacks: (client.configuration.route as? TunnelRoute)?.loopbacks ?? [:])
         reader = LinearizableRead(client)
         metrics = MetricsProbe(client.configuration, endpoints: options.metricsEndpoints)
         certificates = CertificateReader(client.configuration)
@@ -42,22 +45,24 @@ struct ClusterCalls: Sendable {
                 await call(nil, timeout: Self.loginTimeout) { _ in
                     try await client.renewLogin(timeout: Self.loginTimeout)
                 })
-        case .status(let endpoint): .status(await addingConsensus(to: status(at: endpoint), at: endpoint))
-        case .statusRetry(let endpoint): .status(await status(at: endpoint, through: client, timeout: timeouts.longest))
-        case .liveness(let endpoint): .liveness(isLive: await isLive(endpoint))
+        case .status(let endpoint):
+            .status(await addingConsensus(to: ports.probe(endpoint) { await status(at: $0) }, at: endpoint))
+        case .statusRetry(let endpoint):
+            .status(await status(at: ports[endpoint], through: client, timeout: timeouts.longest))
+        case .liveness(let endpoint): .liveness(isLive: await isLive(ports[endpoint]))
         case .timedCommit(let endpoint):
-            .commit(await call(endpoint, timeout: timeouts.longest) { try await client.alarms(options: $0) })
+            .commit(await call(ports[endpoint], timeout: timeouts.longest) { try await client.alarms(options: $0) })
         case .members(let endpoint):
-            .members(await call(endpoint) { try await client.members(isLinearizable: false, options: $0) })
+            .members(await call(ports[endpoint]) { try await client.members(isLinearizable: false, options: $0) })
         case .others(let known): .others(await client.others(behind: known, timeout: timeout))
         case .read(let endpoint): .read(await call(endpoint, connectsAnew: true, reader.run))
         case .reread(let endpoint): .read(await call(endpoint, reader.run))
-        case .timing(let endpoint, let withRead): await timing(at: endpoint, withRead: withRead)
-        case .commit(let endpoint): .commit(await call(endpoint) { try await client.alarms(options: $0) })
+        case .timing(let endpoint, let withRead): await timing(at: ports[endpoint], withRead: withRead)
+        case .commit(let endpoint): .commit(await call(ports[endpoint]) { try await client.alarms(options: $0) })
         case .hash(let endpoint, let revision, let isLarge):
             .hash(
-                await call(endpoint, timeout: isLarge ? Self.hashTimeouts.large : Self.hashTimeouts.small) {
-                    try await client.hashKV(of: endpoint, revision: revision, options: $0)
+                await call(ports[endpoint], timeout: isLarge ? Self.hashTimeouts.large : Self.hashTimeouts.small) {
+                    try await client.hashKV(of: ports[endpoint], revision: revision, options: $0)
                 })
         case .keyCount:
             .keyCount(

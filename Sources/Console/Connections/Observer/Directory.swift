@@ -43,7 +43,7 @@ struct Directory: Sendable {
     /// The endpoint at which each member has responded last.
     private(set) var lastEndpoints: [MemberID: Endpoint] = [:]
     /// The other members behind each given endpoint, and the time of that test.
-    private(set) var balancers: [Endpoint: (others: [EndpointIdentity], at: Moment?)] = [:]
+    private(set) var balancers: [Endpoint: (found: BalancedMembers, at: Moment?)] = [:]
     /// The endpoints of members that a node's settings name, and the cluster does not.
     private(set) var unlisted: [Endpoint] = []
     private var latest: [Endpoint: EndpointStatus] = [:]
@@ -101,7 +101,7 @@ struct Directory: Sendable {
     }
 
     private func isDirect(_ probed: EndpointStatus) -> Bool {
-        balancers[probed.endpoint]?.others.isEmpty != false && !probed.isProxy
+        balancers[probed.endpoint]?.found.others.isEmpty != false && !probed.isProxy
     }
 
     // MARK: Changes
@@ -118,7 +118,7 @@ struct Directory: Sendable {
         update()
     }
 
-    mutating func setOthers(_ others: [EndpointIdentity], behind endpoint: Endpoint, at now: Moment?) {
+    mutating func setOthers(_ others: BalancedMembers, behind endpoint: Endpoint, at now: Moment?) {
         balancers[endpoint] = (others, now)
         update()
     }

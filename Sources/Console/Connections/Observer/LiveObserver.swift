@@ -2,6 +2,7 @@ import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckSystem
+import QuarterdeckTunnels
 import Synchronization
 
 /// Connects an `Observer` to the clock and to a cluster. Each probe is a task, and so is each deadline.
@@ -34,6 +35,7 @@ package final class LiveObserver: Sendable {
         let configuration = client.configuration
         var options = options
         (options.usesTLS, options.hasPassword) = (configuration.tls != nil, configuration.password != nil)
+        if let route = configuration.route as? TunnelRoute { options.metricsPorts = Set(route.metrics.keys) }
         self.client = client
         self.tasks = tasks
         calls = ClusterCalls(client, options, timeout: timeout, processes: processes)

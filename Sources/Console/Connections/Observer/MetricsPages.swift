@@ -79,19 +79,30 @@ struct MetricsPages: Sendable {
     private let named: [Endpoint]
     /// If there is one for each given endpoint, they belong together by their order.
     private let paired: [Endpoint: Endpoint]
+    /// The client addresses of the members that have another port for their page.
+    private let separate: Set<Endpoint.Address>
     private(set) var outcomes: [Endpoint: Outcome<MemberPage>] = [:]
     private(set) var series: [MemberID: Series] = [:]
 
-    init(named: [Endpoint], given: [Endpoint]) {
-        self.named = named
+    init(named: [Endpoint], given: [Endpoint], separate: Set<Endpoint.Address> = []) {
+        (self.named, self.separate) = (named, separate)
         paired = named.count == given.count ? Dictionary(zip(given, named)) { first, _ in first } : [:]
     }
 
     /// The named addresses, and the client addresses of the members whose page is at none of them.
     func endpoints(for statuses: [EndpointStatus]) -> [Endpoint] {
         guard named.allSatisfy({ outcomes[$0] != nil }) else { return named }
-        let others = statuses.filter { $0.silence == nil && !$0.isProxy && page(of: $0, among: named) == nil }
+        let others = statuses.filter {
+            ($0.silence == nil || hasOwnPort($0.endpoint)) && !$0.isProxy && page(of: $0, among: named) == nil
+        }
         return (named + others.map(\.endpoint)).distinct
+    }
+
+    func hasOwnPort(_ client: Endpoint) -> Bool { separate.contains(client.address) }
+
+    /// Also of a member whose client port is silent.
+    func recent(of member: MemberID, at now: Moment) -> MemberPage? {
+        series[member].flatMap { now.since($0.page.at) < .seconds(15) ? $0.page : nil }
     }
 
     /// nil: it has not been read yet.

@@ -226,9 +226,9 @@ extension Observer {
         let (given, advertised) = (statuses.filter(isGiven), statuses.filter { !isGiven($0) })
         // The leaders and lists behind a balancer soon grow old. Only another cluster's ID still counts then.
         let balanced = given.compactMap(\.identity).flatMap { known -> [EndpointIdentity] in
-            guard let (others, at) = directory.balancers[known.endpoint] else { return [] }
+            guard let (found, at) = directory.balancers[known.endpoint] else { return [] }
             let isFresh = at.map { $0 >= rounds.current?.start ?? now } ?? false
-            return others.filter { isFresh || $0.clusterID != known.clusterID }
+            return found.others.filter { isFresh || $0.clusterID != known.clusterID }
         }
         let before = contact.identity
         contact.identity.choose(
@@ -303,7 +303,7 @@ extension Observer {
     private mutating func forgetCluster(_ note: String?) {
         directory.setMembers([])
         for endpoint in directory.given {
-            if let old = directory.balancers[endpoint] { directory.setOthers(old.others, behind: endpoint, at: nil) }
+            if let old = directory.balancers[endpoint] { directory.setOthers(old.found, behind: endpoint, at: nil) }
         }
         knowledge.forgetCluster()
         knowledge.cluster.backup = nil

@@ -107,10 +107,12 @@ extension Observer {
         directory.members.filter(\.hasStarted).map { member in
             let probed = directory.endpointStatus(of: member.id)
             let isRejected = probed?.read?.refusal.map(login.isTokenRejected) ?? false
-            return ProbedMember(
+            var result = ProbedMember(
                 known: member, endpointStatus: probed, silence: directory.absence(of: member)?.silence,
                 page: probed.flatMap(pages.page), lastEndpoint: directory.lastEndpoints[member.id],
                 isGiven: directory.given.contains(where: member.advertises), rejectsToken: isRejected)
+            result.descriptors = pages.recent(of: member.id, at: now)?.reading.descriptors
+            return result
         }
     }
 
@@ -222,8 +224,9 @@ extension Observer {
             }
             guard directory.given.contains(endpoint), let known = probed.identity, !known.isAdvertised else { continue }
             let test = directory.balancers[endpoint]
-            let isSplit = test?.others.contains { $0.clusterID != known.clusterID } == true
-            let interval = isSplit ? Self.balancerMilliseconds.split : Self.balancerMilliseconds.calm
+            let isSplit = test?.found.others.contains { $0.clusterID != known.clusterID } == true
+            let pause = isSplit ? Self.balancerMilliseconds.split : Self.balancerMilliseconds.calm
+            let interval = test?.found.hasStranger == true ? 0 : pause
             if test?.at.map({ $0 >= round.start || (0..<interval).contains(now.since($0).milliseconds) }) == true {
                 continue
             }
@@ -240,6 +243,10 @@ extension Observer {
         }
         let reads = statuses.filter { $0.status?.isLearner != true }.map { Probe.read($0.endpoint) }
         var isComplete = schedule.require(reads, after: round.mark)
+        // The round does not wait for the metrics port of a silent member, which may be silent too.
+        for probed in directory.conclusive where probed.silence != nil && pages.hasOwnPort(probed.endpoint) {
+            schedule.send(.page(probed.endpoint), every: Polling.pageMilliseconds.fast)
+        }
         let maxAge: Int64 =
             switch options.polling {
             case .onDemand(let milliseconds, _): rounds.isCalm ? milliseconds : 0
@@ -281,7 +288,9 @@ extension Observer {
         history.excuseElections(for: evidence.restarts.log)
         var checks = evidence.beginChecks(at: now)
         contact.identity.check(members, directory, checksStrays: !options.ownsMembers, into: &checks)
-        for member in directory.members where !member.hasStarted && checks.excused.contains(member.id) {
+        for member in directory.members where !member.hasStarted {
+            if !member.isLearner { checks.add(.links, .unchecked, [member.id], "a voter has not joined") }
+            guard checks.excused.contains(member.id) else { continue }
             checks.add(.progress, .unchecked, [member.id], "the member that you have added has not started yet")
         }
         if members.contains(where: { $0.endpointStatus != nil }) { login.check(members, into: &checks) }

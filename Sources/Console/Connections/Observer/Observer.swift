@@ -132,7 +132,7 @@ package struct Observer: Sendable {
         knowledge.followsWrites = options.polling == .console
         directory = Directory(given: given)
         login = Login(hasPassword: options.hasPassword)
-        pages = MetricsPages(named: options.metricsEndpoints, given: given)
+        pages = MetricsPages(named: options.metricsEndpoints, given: given, separate: options.metricsPorts)
         contact = Contact(at: now)
         rounds = Rounds()
         history = ClusterHistory(cluster)

@@ -17,6 +17,8 @@ extension Observer {
         var survey: Survey?
         /// The endpoints of the survey's members, by name.
         var expectedEndpoints: [String: Endpoint] = [:]
+        /// The client addresses of the members whose metrics port a tunnel reaches.
+        var metricsPorts: Set<Endpoint.Address> = []
         /// Whether endpoints without a scheme use TLS.
         var usesTLS = false
         var hasPassword = false

@@ -47,7 +47,7 @@ package indirect enum ProbeResponse: Sendable {
     case status(Outcome<MemberStatus>)
     case liveness(isLive: Bool)
     case members(Outcome<MemberList>)
-    case others([EndpointIdentity])
+    case others(BalancedMembers)
     /// The header is nil if the user may not read keys.
     case read(Outcome<ResponseHeader?>)
     /// Microseconds. nil: that call was not made, or has failed.

@@ -9,6 +9,10 @@ package struct Health: Hashable, Sendable {
     package let status: ClusterHealth.Status
     /// When it was judged.
     package let at: Moment
+    /// Whether the cluster can write, and its quorum. nil: the worst problem states it, or it is not known.
+    package var writes: String?
+    /// Names the voters that do not respond. A cluster with such voters is never healthy.
+    package var silence: String?
 
     package init(
         problems: [Problem], claims: [Claim], gaps: [Gap], mayFail: [String], status: ClusterHealth.Status, at: Moment
@@ -30,7 +34,9 @@ package struct Health: Hashable, Sendable {
 
     /// The verdict in one line.
     package var sentence: String {
-        if let worst = problems.first, worst.severity > .note { return worst.cause }
+        if let fact = problems.first(where: { $0.severity > .note })?.cause ?? silence {
+            return [writes, fact].compactMap(\.self).joined(separator: " ")
+        }
         return status == .unknown ? "No answer yet." : (["Healthy."] + gapTexts.prefix(1)).joined(separator: " ")
     }
 

@@ -6,6 +6,8 @@ package struct FatalLine: Hashable, Codable, Sendable {
         case addressGone
         /// By a signal. Nothing shows that the next start would fail.
         case killed
+        /// The line names no error of the system. At a start, etcd panics mostly on data that it cannot use.
+        case panic
     }
 
     /// Two rows of a wide screen.

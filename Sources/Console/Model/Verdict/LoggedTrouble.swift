@@ -5,18 +5,21 @@ package struct LoggedTrouble: Hashable, Codable, Sendable {
     package var waitingAt: Moment?
     /// Its starts since it last served.
     package var starts = 0
+    /// Its other errors since it became ready: the newest two kinds.
+    package var errors: [PeerError]?
 
     package init() {}
 
     var bounded: LoggedTrouble {
         var result = self
         result.peerError = peerError.map { PeerError($0.cause, text: $0.text, at: $0.at.bounded) }
+        result.errors = errors?.prefix(2).map { PeerError($0.cause, text: $0.text, at: $0.at.bounded) }
         result.waitingAt = waitingAt?.bounded
         return result
     }
 }
 
-/// A member's line about a peer that it cannot work with.
+/// An error in a member's log. Most are about a peer that it cannot work with.
 package struct PeerError: Hashable, Codable, Sendable {
     /// From the vaguest to the most exact.
     package enum Cause: String, Hashable, Codable, Sendable, CaseIterable, Comparable {

@@ -15,7 +15,7 @@ package struct Problem: Hashable, Sendable {
         case cutOff(MemberID)
         /// Members that do not answer here, and no other member reports whether they work.
         case unseen
-        /// Works, and only this machine cannot reach it.
+        /// Works with its peers, and does not respond to this console.
         case unreachable(MemberID)
         case nearlyFull(MemberID)
         case behind(MemberID)

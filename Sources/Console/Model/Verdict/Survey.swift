@@ -10,13 +10,14 @@ package struct Survey: Hashable, Codable, Sendable {
     package var probesFromNode = false
     /// The command that attaches to the member on this machine. nil: none was looked for, or found.
     package var localCommand: String?
+    /// The hosts of the given endpoints, without this machine. nil: there are none, or a tunnel replaces them.
+    package var hosts: [String]?
 
     package init() {}
 
-    /// The command that attaches through the nodes of these members too. nil: the console does not use ssh.
-    package func command(adding others: [(name: String, host: String)]) -> String? {
-        guard let first = nodes.first else { return nil }
-        let login = first.prefix { $0 != "?" }.dropFirst("ssh://".count).split(separator: "@")
+    /// The command that attaches through the nodes of these members too.
+    package func command(adding others: [(name: String, host: String)]) -> String {
+        let login = (nodes.first ?? "").prefix { $0 != "?" }.dropFirst("ssh://".count).split(separator: "@")
         let user = login.dropLast().map { $0 + "@" }.joined()
         // ssh knows the other nodes in the way in which it knows the first.
         let usesNames = members.contains { $0.hasNode && $0.name == login.last ?? "" }
@@ -51,6 +52,8 @@ package struct ExpectedMember: Hashable, Codable, Sendable {
     package var hasNode = false
     /// kubelet starts it.
     package var isPod = false
+    /// A command line that shows the state of its process. nil: its node was not read.
+    package var inspection: String?
     package var presence = Presence.starting
     package var fatalLine: FatalLine?
     package var loggedTrouble: LoggedTrouble?

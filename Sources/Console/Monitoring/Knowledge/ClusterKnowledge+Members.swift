@@ -92,7 +92,9 @@ extension ClusterKnowledge {
         }
         responded(place, at: now)
         // Our own nodes push the rest sooner and more exactly. Do not guess between their reports.
-        guard !presences.isStreaming(id), !cluster.isPushed, cluster.members[place].isUp else { return }
+        // An attached one may refuse the stream for good: without a leader, it cannot check a new token.
+        let isPushed = cluster.isPushed && (presences.isHosted(id) || hasJustLostStream(id, at: now))
+        guard !presences.isStreaming(id), !isPushed, cluster.members[place].isUp else { return }
         // Not by the applied index, which the observer's own commits move.
         if followsWrites, exchange(&presences[id].revision, with: response.revision) != response.revision {
             journal.noteWrite(at: now)

@@ -1,3 +1,4 @@
+import Base
 import QuarterdeckMemberLogs
 import QuarterdeckModel
 
@@ -13,6 +14,9 @@ struct LogTracker: Sendable {
         var fatal: (line: FatalLine, writtenAt: Moment, receivedAt: Moment)?
         var readyAt = Moment.distantPast
         var loadedAt = Moment.distantPast
+        var lastLineAt = Moment.distantPast
+        /// By the start of their text: the first line of each series, with the time of a recent one.
+        var errors: [Substring: (error: PeerError, since: Moment, missing: Int)] = [:]
         var starts: Set<Moment> = []
         var peerError: PeerError?
         var waitingAt: Moment?
@@ -27,6 +31,7 @@ struct LogTracker: Sendable {
     /// The prober's interval is 5 s. An exact error that is not repeated gives way to a vague one.
     private static let errorLife = TimeSpan.seconds(7)
     private static let startLimit = 100
+    private static let errorLimit = 20
 
     private var logs: [Origin: Log] = [:]
 
@@ -39,16 +44,27 @@ struct LogTracker: Sendable {
 
     private func log(_ id: MemberID?, _ name: String) -> Log? { id.flatMap { logs[.node($0)] } ?? logs[.source(name)] }
 
-    /// A member that has loaded its data since, and still has its port, has passed the error and waits for a quorum.
+    /// Only a line of the member's last run counts. The log may have gaps, so any later line shows another run, unless
+    /// that has just started. One that has loaded its data, and still has its port, has passed the error too.
     func line(of id: MemberID?, named name: String, _ presence: Presence) -> FatalLine? {
         guard let log = log(id, name), let fatal = log.fatal else { return nil }
+        let start = max(log.starts.max() ?? fatal.writtenAt, fatal.writtenAt)
+        if log.lastLineAt > start.later(by: Self.exitDelay) { return nil }
         return presence.state == .unknown && log.loadedAt > fatal.writtenAt ? nil : fatal.line
     }
 
     func trouble(of id: MemberID?, named name: String) -> LoggedTrouble? {
         guard let log = log(id, name) else { return nil }
         var trouble = LoggedTrouble()
-        trouble.peerError = log.peerError
+        let series = log.errors.values.filter { $0.missing <= 0 && $0.error.at > log.readyAt }
+        let newest = series.map(\.error.at).max() ?? .distantPast
+        let errors: [PeerError] = series.filter { newest.since($0.error.at) <= Self.errorLife * 2 }
+            .sorted { ($0.since, $0.error.text) > ($1.since, $1.error.text) }.map(\.error)
+        trouble.errors = errors.isEmpty ? nil : Array(errors.prefix(2))
+        let rejection = errors.first { $0.cause == .certificate }
+        trouble.peerError = [rejection, log.peerError].compactMap(\.self).reduce(nil) { known, error in
+            known.map { Self.replaces(error, $0) ? error : $0 } ?? error
+        }
         trouble.starts = log.starts.count { $0 > log.readyAt }
         let hasNotServed = log.loadedAt > log.readyAt
         let signs = [log.waitingAt, hasNotServed ? log.peerError?.at : nil].compactMap(\.self)
@@ -62,6 +78,8 @@ struct LogTracker: Sendable {
         defer { logs[origin] = log }
         if line.isReady { log.readyAt = max(log.readyAt, line.at) }
         if line.hasLoaded { log.loadedAt = max(log.loadedAt, line.at) }
+        if line.isMembersOwn { log.lastLineAt = max(log.lastLineAt, line.at) }
+        if let error = PeerError(other: line) { Self.count(error, of: line, in: &log) }
         if line.isStart { log.starts.insert(line.at) }
         if log.starts.count > Self.startLimit, let oldest = log.starts.min() { log.starts.remove(oldest) }
         if line.isWaiting { log.waitingAt = max(log.waitingAt ?? line.at, line.at) }
@@ -72,6 +90,23 @@ struct LogTracker: Sendable {
         guard let fatal = FatalLine(line), line.at >= log.readyAt else { return }
         if log.fatal.map({ Self.replaces(fatal, at: line.at, $0.line, at: $0.writtenAt) }) ?? true {
             log.fatal = (fatal, line.at, now)
+        }
+        if line.isPanic, let known = log.fatal, known.writtenAt.since(line.at).magnitude < Self.crashLength {
+            log.fatal?.line = known.line.asPanic
+        }
+    }
+
+    private static func count(_ error: PeerError, of line: LogLine, in log: inout Log) {
+        let key = error.text.prefix { $0 != ":" }.prefix(40)
+        let known = log.errors[key].flatMap { error.at.since($0.error.at) <= errorLife + errorStep ? $0 : nil }
+        var series = known ?? (error, error.at, PeerError.repetitions(of: line))
+        series.missing = max(0, series.missing - 1)
+        if error.at.since(series.error.at) >= errorStep {
+            series.error = PeerError(series.error.cause, text: series.error.text, at: error.at)
+        }
+        log.errors[key] = series
+        if log.errors.count > errorLimit, let oldest = log.errors.min(by: { $0.value.error.at < $1.value.error.at }) {
+            log.errors[oldest.key] = nil
         }
     }
 

@@ -2,6 +2,8 @@ import QuarterdeckModel
 
 /// Turns failed checks into problems, unless a problem of a member or of the quorum already explains them.
 struct CheckProblems {
+    private static let leakRemedy = "Stop the client that leaks connections, or raise the limit (LimitNOFILE)."
+
     let cluster: ClusterState
     let verdict: ClusterVerdict
     /// The problems that were found without the checks.
@@ -66,7 +68,7 @@ struct CheckProblems {
     private func problem(_ check: Check) -> Problem {
         let listed = Format.list(check.members.map { verdict[$0]?.name ?? Format.hex($0) })
         let names = listed.isEmpty ? "the members" : listed
-        func problem(_ severity: Problem.Severity, _ effect: String? = nil, remedy: String) -> Problem {
+        func problem(_ severity: Problem.Severity, _ effect: String? = nil, remedy: String = "") -> Problem {
             let kind = check.topic == .progress ? check.members.first.map(Problem.Kind.behind) : nil
             // A sentence keeps the spelling of a member's name or an address.
             let text = check.text.hasPrefix("the ") ? "T" + check.text.dropFirst() : check.text
@@ -74,6 +76,8 @@ struct CheckProblems {
                 kind ?? .check(check.topic, check.members), severity, subject: check.members.isEmpty ? nil : names,
                 cause: "\(text)." + (effect.map { " \($0)" } ?? ""), remedy: remedy)
         }
+        let isOutOfFiles =
+            cluster.checks?.failures.contains { $0.topic == .descriptors && $0.members == check.members } == true
         switch check.topic {
         case .clusters:
             let remedy = Advice(cluster, verdict).reunion(displaced: check.members.isEmpty ? nil : names)
@@ -89,32 +93,21 @@ struct CheckProblems {
         case .users:
             let remedy = "Compare the users and roles of each member, and replace the one that differs."
             return problem(.critical, "A client may be refused by one member and not by another.", remedy: remedy)
-        case .connections:
-            let remedy = "Look at the certificates, the open files and the firewall of \(names)."
-            return problem(severity, remedy: remedy)
-        case .login:
-            let remedy = "A login needs a commit and a password hash. Look at the members' links, disks and processors."
-            return problem(.critical, "New clients cannot log in.", remedy: remedy)
-        case .reads:
-            let remedy = "Look at the disk and processor of \(names), and at the links to the leader."
-            return problem(severity, slowness?.cause, remedy: slowness?.remedy ?? remedy)
-        case .commits:
-            let remedy = "Look at the members' disks, and at the links between them: their MTU may drop large packets."
-            return problem(severity, "Writes wait.", remedy: remedy)
+        case .connections: return problem(severity, remedy: isOutOfFiles ? Self.leakRemedy : "")
+        case .login: return problem(.critical, "New clients cannot log in.")
+        case .reads: return problem(severity, slowness?.cause, remedy: slowness?.remedy ?? "")
+        case .commits: return problem(severity, "Writes wait.")
         case .descriptors:
-            let remedy = "Find the client that leaks connections, or raise the limit (LimitNOFILE)."
-            return problem(.warning, "At the limit no client can connect, and the member may end.", remedy: remedy)
-        case .answers where check.members.contains { verdict[$0]?.isReached == false }:
-            let remedy = "A defragmentation or a hung disk blocks a member. Look at \(names), and at the way there."
-            return problem(.warning, remedy: remedy)
+            return problem(
+                .warning, "At the limit no client can connect, and the member may end.", remedy: Self.leakRemedy)
         case .answers:
-            return problem(.warning, remedy: "Look at what has changed on \(names), and on the way there.")
-        case .progress: return problem(.warning, remedy: "Look at its disk and its links.")
+            let silent = check.members.compactMap { verdict[$0] }.first { !$0.isReached }
+            let witness = silent?.report.map { "It runs: \($0)." }
+            return problem(.warning, witness, remedy: isOutOfFiles ? Self.leakRemedy : "")
+        case .progress, .restarts: return problem(.warning)
         case .links:
-            let remedy = "Look at the network, the firewall and the peer certificates of \(names)."
             let exact = Advice(cluster, verdict).linkRepair(of: check.members.compactMap { verdict[$0] })
-            return problem(.warning, "The next election may fail.", remedy: exact ?? remedy)
-        case .restarts: return problem(.warning, remedy: "If that was not planned, read its log to see why it ends.")
+            return problem(.warning, "The next election may fail.", remedy: exact ?? "")
         case .clientCertificates:
             let remedy = "Issue it again from an authority that the clients trust, with its address and serverAuth."
             return problem(.warning, "The next connection of a client may fail.", remedy: remedy)

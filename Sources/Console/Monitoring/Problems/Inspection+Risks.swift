@@ -34,9 +34,7 @@ extension Inspection {
         let isFar = behind > Thresholds.keptEntries
         return Problem(
             .behind(member.id), isFar ? .warning : .note, subject: member.name,
-            cause: "\(member.name) is \(Format.count(behind)) entries behind"
-                + (isFar ? ": its disk, its link or its start is slow." : "."),
-            remedy: "Look at its disk and its links.")
+            cause: "\(member.name) is \(Format.count(behind)) entries behind.", remedy: "")
     }
 
     var releases: Problem? {

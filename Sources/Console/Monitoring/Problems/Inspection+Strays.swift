@@ -8,25 +8,15 @@ extension Inspection {
     private var mismatchWitnesses: [MemberVerdict] { verdict.members.filter { $0.peerError?.cause == .clusterID } }
 
     /// The list of members shows only that it has not joined. It may run.
-    func notJoined(_ member: MemberState) -> Problem {
+    func notJoined(_ member: MemberVerdict) -> Problem {
         // A learner that was added in this console is waited for, and costs nothing.
-        let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true
-        let counts = member.role == .learner ? "" : " It counts as a voter already."
-        let undo = "If it will never join, remove it: D in Members."
-        var problem = Problem(
-            .notStarted(member.id), member.role == .learner && isExcused ? .note : .warning, subject: member.name,
-            cause: "\(member.name) was added and has not joined.\(counts)",
-            remedy: "Start it with the flags that Enter shows, or read its log if it runs. \(undo)")
-        let anew = "Stop it, and start it with an empty data directory and the flags that Enter shows."
-        if let witness = mismatchWitnesses.first {
-            problem.cause += " It runs with another cluster ID: \(witness.name) logs \"cluster ID mismatch\"."
-            problem.remedy = anew
-        } else if let found = verdict[member.id], found.needsRepair {
-            let fix = "Fix the error that it logged. Enter shows the flags that it needs."
-            problem.remedy = found.hasLostData ? anew : fix
-            return quoting([found], in: problem)
-        }
-        return problem
+        let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true && !member.isVoter
+        let counts = member.isVoter ? " It counts as a voter already." : ""
+        let stranger = mismatchWitnesses.isEmpty ? "" : " It runs with another cluster ID."
+        let problem = Problem(
+            .notStarted(member.id), isExcused ? .note : .warning, subject: member.name,
+            cause: "\(member.name) was added and has not joined.\(counts)\(stranger)", remedy: advice.joining([member]))
+        return quoting([member], in: problem)
     }
 
     var strays: [Problem] { [foreignPeer ?? restoredAlone, formerMember].compactMap(\.self) }
@@ -56,7 +46,7 @@ extension Inspection {
         guard cluster.split == nil, cluster.members.count == 1, let member = cluster.members.first,
             member.peerURLs == [Self.defaultPeerURL],
             let own = cluster.survey?.members.first(where: { $0.hasNode && $0.name == member.name })?.peerURLs.first,
-            own.hostPart != "localhost", !own.hostPart.hasPrefix("127.")
+            !own.hostPart.isLoopback
         else { return nil }
         return Problem(
             .check(.endpoints, [member.id]), .warning, subject: member.name,

@@ -16,7 +16,8 @@ package struct OneTimeCheck: Sendable {
     /// A screen can show "Healthy" beside a list of what was not checked. An exit status cannot.
     package static func unknowns(in health: Health, silentEndpoints: [String]) -> [String] {
         let hasClaim = health.claims.contains { $0.state != .notChecked } || !health.isOpen
-        return silentEndpoints + (hasClaim ? [] : ["the cluster's state: no check has ended in time"])
+        return (silentEndpoints.isEmpty ? [health.silence].compactMap(\.self) : silentEndpoints)
+            + (hasClaim ? [] : ["the cluster's state: no check has ended in time"])
     }
 
     /// Takes each new state of the cluster.

@@ -17,14 +17,15 @@ extension ClusterState {
         if let command = survey?.localCommand { return "This machine has settings of etcd. Run: \(command)" }
         let refusal: String = "connection refused"
         let isRefused: Bool = reason.hasSuffix(refusal) || reason.contains("\(refusal) (\(ContainerHost.label)")
-        guard isRefused, survey?.members.isEmpty != false else { return nil }
+        guard isRefused, survey?.members.isEmpty != false, survey?.hosts == nil else { return nil }
         return "Start etcd, attach to another HOST:PORT, or try quarterdeck playground."
     }
 
     /// For a cluster that does not respond: the fatal lines of its members, and the advice.
     package func lastWords(at now: Moment) -> [String] {
         let verdict = verdict(at: now)
-        guard let problem = problems(verdict, at: now).first, !problem.quotes.isEmpty || !verdict.expected.isEmpty
+        guard let problem = problems(verdict, at: now).first,
+            !problem.quotes.isEmpty || !verdict.expected.isEmpty || problem.furtherLook != nil
         else { return [attachAdvice].compactMap(\.self) }
         return (problem.cause.hasPrefix("No endpoint") ? problem.quotes : [problem.cause]) + [problem.remedy]
     }
@@ -63,7 +64,9 @@ struct Inspection {
     var advice: Advice { Advice(cluster, verdict) }
 
     var problems: [Problem] {
-        if case .lost(let since, let reason) = cluster.connection { return [unanswered(since: since, reason: reason)] }
+        if case .lost(let since, let reason) = cluster.connection {
+            return [inquiring(unanswered(since: since, reason: reason))]
+        }
         guard !cluster.members.isEmpty else { return [login].compactMap(\.self) }
         let quorum = quorumProblem
         var list = [quorum].compactMap(\.self) + alarms + [login].compactMap(\.self)
@@ -76,52 +79,57 @@ struct Inspection {
         list += cluster.members.compactMap(lag) + [releases, versions, clocks, history, rights].compactMap(\.self)
         let failed = CheckProblems(cluster: cluster, verdict: verdict, others: list, now: now).problems
         list.removeAll { problem in failed.contains { $0.kind == problem.kind } }
+        if quorum != nil { list.removeAll(where: \.kind.followsFromLostQuorum) }
         // Two clusters or an invalid certificate may be the cause of the other problems.
         return (failed.filter { $0.severity == .critical } + list + failed.filter { $0.severity != .critical })
-            .sortedBySeverity
+            .map(inquiring).sortedBySeverity
+    }
+
+    /// A rule that has no proof of a cause leaves the remedy empty.
+    private func inquiring(_ problem: Problem) -> Problem {
+        guard problem.remedy.isEmpty || problem.kind.rule == .descriptors else { return problem }
+        var about = advice.members.filter { $0.name == problem.subject }
+        if case .check(_, let ids) = problem.kind { about = ids.compactMap { verdict[$0] } }
+        let inquiry = Inquiry(cluster: cluster, members: about.isEmpty ? advice.members : about)
+        var result = problem
+        if result.quotes.isEmpty { result.quote(inquiry.quotes) }
+        result.remedy = problem.remedy.isEmpty ? inquiry.text : "\(problem.remedy) \(inquiry.text)"
+        result.furtherLook = inquiry.command
+        return result
     }
 
     private func unanswered(since: Moment, reason: String) -> Problem {
         let away = advice.members.filter { !$0.isReached }
-        var problem = Problem(.unanswered, .critical, since: since, cause: "", remedy: Advice.blocked)
+        var problem = Problem(.unanswered, .critical, since: since, cause: "", remedy: advice.text(for: away))
+        let groups: [([MemberVerdict], one: String, several: String)] = [
+            (verdict.expected.filter { $0.state == .down }, "is down", "are down"),
+            (verdict.expected.filter(\.failsHandshake), "runs but fails TLS", "run but fail TLS"),
+            (verdict.expected.filter { $0.state == .noLeader }, "waits for a quorum", "wait for a quorum"),
+        ]
+        let facts: [String] = groups.filter { !$0.0.isEmpty }.map { group, one, several in
+            "\(names(group.map(\.name))) \(group.count == 1 ? one : several)"
+        }
         if reason == ConnectionState.blocked {
             problem.cause = "\(blocked.isEmpty ? reason : blockedText): Status does not answer."
-            if away.contains(where: \.needsRepair) { problem.remedy = advice.text(for: away) }
-            return quoting(away, in: problem)
-        }
-        problem.cause = "N\(ConnectionState.silence(reason).dropFirst())."
-        let facts: [String] = [(MemberCondition.down, "is down", "are down"), (.noLeader, "waits", "wait")].compactMap {
-            state, one, several in
-            let group = verdict.expected.filter { $0.state == state }.map(\.name)
-            return group.isEmpty ? nil : "\(names(group)) \(group.count == 1 ? one : several)"
-        }
-        if !facts.isEmpty, cluster.attachAdvice == nil {
-            let end = verdict.expected.contains { $0.state == .noLeader } ? " for a quorum." : "."
-            problem.cause = "No member answers: " + facts.joined(separator: ", and ") + end
-        }
-        // Without a log or a closed port, the members' states add nothing to the reason.
-        if let step = cluster.attachAdvice {
-            problem.remedy = step
-        } else if reason == ConnectionState.onlyLearner {
-            problem.remedy = "Give a voter's endpoint, or start the voters."
-        } else if away.contains(where: { [.down, .noLeader].contains($0.state) || $0.fatalLine != nil }) {
-            problem.remedy = advice.text(for: away)
-        } else if reason.contains("connection refused") {
-            problem.remedy = "Read the members' logs, and look at the network between here and them."
+        } else if !facts.isEmpty, cluster.attachAdvice == nil {
+            problem.cause = "No member answers: \(facts.joined(separator: ", and "))."
         } else {
-            let general = "Look at the members' processes, and at the network between here and them."
-            problem.remedy = advice.tlsRemedy(reason) ?? general
+            problem.cause = "N\(ConnectionState.silence(reason).dropFirst())."
         }
+        if reason == ConnectionState.onlyLearner { problem.remedy = "Give a voter's endpoint, or start the voters." }
+        problem.remedy = cluster.attachAdvice ?? (problem.remedy.isEmpty ? advice.tlsRemedy(reason) ?? "" : problem.remedy)
         return quoting(away, in: problem)
     }
 
     /// Adds the logged lines of the members that a problem is about.
     func quoting(_ members: [MemberVerdict], in problem: Problem) -> Problem {
         var result = problem
-        let running = members.filter { $0.repair == .reconnect || $0.isReached }
-        result.quotes = members.compactMap(\.quote) + [advice.peerQuote(of: running)].compactMap(\.self)
-        result.furtherLook = advice.furtherLook(at: members)
-        result.cause = ([problem.cause] + result.quotes).joined(separator: " ")
+        let isJoining = members.contains { !$0.hasJoined }
+        let running = isJoining ? verdict.members : members.filter { $0.repair == .reconnect || $0.isReached }
+        let proofs: [String] = members.compactMap(\.quote) + [advice.peerQuote(of: running)].compactMap(\.self)
+        let inquiry = advice.inquiry(into: members)
+        result.quote(proofs.isEmpty ? inquiry?.quotes ?? [] : proofs)
+        result.furtherLook = inquiry?.command
         result.needsRepair = members.contains(where: \.needsRepair)
         return result
     }
@@ -166,20 +174,21 @@ struct Inspection {
         let facts = verdict.quorum.facts
         if verdict.isOneSided, case .none(let witnesses) = verdict.leadership { return oneSided(witnesses) }
         if !facts.holds, !facts.isOpen, !facts.lacksOnlyLeader, facts.unreachable == 0, facts.voters > 0 {
-            let away = verdict.members.filter { $0.isVoter && $0.isMissing }
+            let away = verdict.members.filter {
+                // On our engine, a second member votes only after it has joined.
+                $0.isVoter && ($0.isMissing || !$0.hasJoined && !verdict.leadership.exists)
+            }
             // The nodes of a playground that is starting are not missing.
             guard !away.isEmpty || !verdict.quorum.cuts.isEmpty else { return nil }
             return quoting(away, in: noQuorum(away))
         }
         guard case .none(let witnesses) = verdict.leadership, !witnesses.isEmpty else { return nil }
         let leaderless = verdict.members.filter { $0.standing == .noLeader }
-        let general =
-            advice.linkRepair(of: leaderless) ?? "A majority of the members has to run and to reach each other."
         let problem = Problem(
             .noLeader, .critical,
             cause: "No leader: \(names(witnesses)) \(witnesses.count == 1 ? "has" : "have") none. "
                 + "Writes and linearizable reads wait.",
-            remedy: blocked.isEmpty ? general : advice.text(for: blocked))
+            remedy: advice.linkRepair(of: leaderless) ?? "")
         return quoting(leaderless, in: problem)
     }
 
@@ -200,8 +209,10 @@ struct Inspection {
             : "\(blockedText). The cluster has lost its quorum, and every write waits."
         let steps = advice.text(for: away + blocked.filter { !away.contains($0) })
         let mayBeLinks = away.allSatisfy { [.findMachine, .inspect].contains($0.repair) }
-        let links = advice.linkRepair(of: verdict.members) ?? "Check the network and the peer certificates."
-        problem.remedy = (mayBeLinks ? [steps, links] : [steps]).filter { !$0.isEmpty }.joined(separator: " ")
+        let links = mayBeLinks ? advice.linkRepair(of: verdict.members) ?? "" : ""
+        problem.remedy = [links, steps].filter { !$0.isEmpty }.joined(separator: " ")
+        let waiting = away.filter { !$0.hasJoined }.map(\.name)
+        if !waiting.isEmpty { problem.cause += " \(names(waiting)) \(waiting.count == 1 ? "has" : "have") not joined." }
         return problem
     }
 
@@ -220,7 +231,7 @@ struct Inspection {
             cause: "\(here) \(isOne ? "has" : "have") no leader, and \(reach). "
                 + "That is the view from \(here): the others may work.",
             remedy: advice.secondView)
-        problem.furtherLook = advice.furtherLook(at: hidden)
+        problem.furtherLook = Inquiry(cluster: cluster, members: hidden).command
         return problem
     }
 
@@ -246,7 +257,7 @@ struct Inspection {
                 return Problem(
                     .noSpace, .critical, subject: subject, cause: "Every put is refused. \(who) \(owners.count > 1 ? "have" : "has") used up the quota\(quota) (NOSPACE).",
                     remedy: "Compact, defragment each member, then disarm the alarm.")
-            default: return Problem(.otherAlarm(kind), .critical, subject: subject, cause: "\(kind): reported by \(who).", remedy: "Look at the log of \(who).")
+            default: return Problem(.otherAlarm(kind), .critical, subject: subject, cause: "\(kind): reported by \(who).", remedy: "")
             }
         }
     }
@@ -284,10 +295,9 @@ struct Inspection {
             problem.cause = "\(name) \(member.basis.isInferred ? guess : "is shutting down")"
         case .blocked: problem.cause = "\(name) runs, but has been blocked\(span)"
         case .down, .hung:
-            let silence = span.isEmpty ? "does not answer" : "has not answered\(span)"
+            let silence = (span.isEmpty ? "does not answer" : "has not answered") + " \(member.vantage)\(span)"
             // A firewall between two nodes may refuse connections too.
-            let node = cluster.survey?.members.first(where: \.hasNode)?.name ?? "this node"
-            let scope = member.isSeenOnlyFromPeers ? "Seen from \(node), " : ""
+            let scope = member.isSeenOnlyFromPeers ? "Seen \(member.vantage), " : ""
             let down = "\(scope)\(name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
             problem.cause = member.hasEnded ? down : member.report.map { "\(name) \(silence), and \($0)" } ?? down
         case .paused: problem.cause = "\(name) \(span.isEmpty ? "is" : "has been") paused\(span)"
@@ -301,8 +311,15 @@ struct Inspection {
         return quoting([member], in: problem)
     }
 
+    /// The check of its responses reports its silence as a warning.
+    private func hasFailedCheck(_ member: MemberVerdict) -> Bool {
+        cluster.checks?.failures.contains { $0.topic == .answers && $0.members == [member.id] } == true
+    }
+
     private var unseen: Problem? {
-        let members = verdict.members.filter { $0.isUnseen || $0.standing == .leader && !$0.isReached }
+        let members = verdict.members.filter {
+            $0.isUnseen || $0.standing == .leader && !$0.isReached && !hasFailedCheck($0)
+        }
         guard let first = members.first(where: \.isUnseen) ?? members.first else { return nil }
         if members.allSatisfy({ $0.state == .blocked }) {
             return Problem(
@@ -315,36 +332,43 @@ struct Inspection {
             case .none: "They may run or not."
             case .unknown: "Whether a majority works is not known."
             }
-        let failed = members.filter(\.needsRepair)
         let problem = Problem(
             .unseen, first.isUnseen ? .warning : .note, subject: names(members.map(\.name)), since: first.since,
-            cause: "\(names(members.map(\.name))) cannot be reached from here (\(first.reason ?? "no answer")). \(meaning)",
-            remedy: failed.isEmpty ? "Look at them from a machine that reaches them." : advice.text(for: failed))
+            cause: "\(names(members.map(\.name))) cannot be reached \(first.vantage) (\(first.reason ?? "no answer")). \(meaning)",
+            remedy: advice.text(for: members))
         return quoting(members, in: problem)
     }
 
     private func unreachable(_ member: MemberVerdict) -> Problem? {
-        guard member.standing == .unreachable else { return nil }
-        if member.state == .blocked {
-            return Problem(
-                .unreachable(member.id), .note, subject: member.name, since: member.since,
-                cause: "\(member.name) works with its peers, but its Status is blocked.",
-                remedy: advice.text(for: [member]))
-        }
-        if let reason = member.reason, let remedy = advice.tlsRemedy(reason) {
-            return Problem(
-                .unreachable(member.id), .note, subject: member.name, since: member.since,
-                cause: "\(member.name) works with its peers, but refuses or fails TLS (\(reason)).", remedy: remedy)
-        }
+        guard member.standing == .unreachable, !hasFailedCheck(member) else { return nil }
+        let silence = "does not respond \(member.vantage) (\(member.reason ?? "no answer"))"
         return Problem(
             .unreachable(member.id), .note, subject: member.name, since: member.since,
-            cause: "\(member.name) works: \(member.report ?? "others hear it"). Only this machine cannot reach it (\(member.reason ?? "no answer")).",
-            remedy: "Look at the network between here and \(member.name).")
+            cause: "\(member.name) works with its peers, but \(member.state == .blocked ? "its Status is blocked" : silence).",
+            remedy: member.reason.flatMap(advice.tlsRemedy) ?? "")
     }
 
     private func joining(_ member: MemberState) -> Problem? {
-        if !member.hasStarted { return notJoined(member) }
+        if let found = verdict[member.id], !member.hasStarted, !found.isReached { return notJoined(found) }
         guard member.role == .learner, member.isUp, let share = cluster.caughtUpPercent(member), share >= Promotion.readyPercent else { return nil }
         return Problem(.caughtUp(member.id), .note, subject: member.name, cause: "\(member.name) is a learner and has caught up.", remedy: "Make it a voter.")
+    }
+}
+
+extension Problem {
+    fileprivate mutating func quote(_ lines: [String]) {
+        quotes = lines
+        cause = ([cause] + lines).joined(separator: " ")
+    }
+}
+
+extension Problem.Kind {
+    /// Without a quorum it is a mere symptom, or its repair cannot succeed.
+    fileprivate var followsFromLostQuorum: Bool {
+        switch self {
+        case .alert(let rule, _): [.slowCalls, .refusedCalls, .failedProposals].contains(rule)
+        case .behind, .caughtUp, .notStarted, .nearlyFull, .neverCompacted: true
+        default: false
+        }
     }
 }

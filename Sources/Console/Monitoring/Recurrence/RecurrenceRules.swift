@@ -6,8 +6,6 @@ struct RecurrenceRules {
     private typealias Sign = TroubleHistory.Sign
     private typealias Occurrence = Occurrences.Occurrence
 
-    private static let anyCause: String = "Look at the members' logs, disks and processors, and at the network."
-
     /// The observer's probes are a second apart, so they exclude the process only after so much stalled time.
     private static let diskRule = DiskRule(conclusiveStall: .milliseconds(1_500))
 
@@ -75,15 +73,15 @@ struct RecurrenceRules {
         // More of them have an alert of their own.
         guard let first = series.first, history.failovers.count < Thresholds.leaderChanges.count else { return [] }
         let text: String = "The leader failed \(frequency(of: series))."
-        return [alert(.recurring, of: nil, since: first.from, text, Self.anyCause)]
+        return [alert(.recurring, of: nil, since: first.from, text, "")]
     }
 
     private func describe(_ problem: Problem, _ times: String) -> (text: String, remedy: String) {
         let name: String = problem.subject ?? "A member"
         switch problem.kind {
-        case .unanswered: return ("No endpoint answered, \(times).", Self.anyCause)
-        case .noQuorum, .noLeader: return ("The cluster lost its leader \(times).", Self.anyCause)
-        case .down: return ("\(name) stopped answering \(times).", "Look at its log, its machine and its network.")
+        case .unanswered: return ("No endpoint answered, \(times).", "")
+        case .noQuorum, .noLeader: return ("The cluster lost its leader \(times).", "")
+        case .down: return ("\(name) stopped answering \(times).", "")
         case .cutOff: return ("\(name) was isolated from the others \(times).", problem.remedy)
         case .noSpace: return ("The quota was used up \(times) (NOSPACE).", "Compact more often, or raise the quota.")
         default:
@@ -118,8 +116,7 @@ struct RecurrenceRules {
         let away: [MemberState] = cluster.members.filter { !$0.isUp && $0.hasStarted }
         guard away.count == 1, let series = all.max(by: { $0.count < $1.count }) else { return nil }
         let text: String = "\(away[0].name) does not serve, and its peers lost a connection \(frequency(of: series))."
-        return alert(
-            .recurring, of: away[0].name, since: series[0].from, text, "It may fail at each start. Read its log.")
+        return alert(.recurring, of: away[0].name, since: series[0].from, text, "")
     }
 
     private func series(_ sign: Sign, of member: MemberID) -> [Occurrence] {
@@ -164,20 +161,15 @@ struct RecurrenceRules {
     }
 
     private static func describe(_ sign: Sign, of name: String, isDisk: Bool) -> (Alert.Rule, String, String) {
-        let any: String = "The cause may be a disk, a processor, the network or heavy requests."
-        return switch sign {
+        switch sign {
         case .defragmentation: (.slowMember, "\(name) was blocked by a defragmentation", "Defragment less often.")
-        case .process:
-            (.slowMember, "\(name) stalled", "The cause may be its processor, its memory or the network to it.")
+        case .process, .status: (.slowMember, "\(name) stalled", "")
         case .fsync where isDisk: (.slowFsync, "\(name)'s disk stalled", CauseEvidence.diskRemedy)
         case .fsync: (.slowFsync, "\(name)'s fsyncs stalled", CauseEvidence.diskOrProcessor)
-        case .backendCommit:
-            (.slowCommit, "\(name)'s commits stalled", "The cause may be its disk, its processor or large writes.")
-        case .disconnection:
-            (.recurring, "\(name) lost a connection to a peer", "The cause may be the network, or a peer that stalls.")
-        case .writes, .commit: (.slowCalls, "Writes through \(name) stalled", any)
-        case .reads, .confirmation, .connection, .readIndex: (.slowCalls, "Reads through \(name) stalled", any)
-        case .status: (.slowMember, "\(name) stalled", "The cause may be its disk, its processor or the network to it.")
+        case .backendCommit: (.slowCommit, "\(name)'s commits stalled", "")
+        case .disconnection: (.recurring, "\(name) lost a connection to a peer", "")
+        case .writes, .commit: (.slowCalls, "Writes through \(name) stalled", "")
+        case .reads, .confirmation, .connection, .readIndex: (.slowCalls, "Reads through \(name) stalled", "")
         case .heartbeats: (.slowMember, "\(name) sent its heartbeats late", CauseEvidence.diskOrProcessor)
         case .failures: (.recurring, "Calls to \(name) failed in bursts,", "Its log and the clients' errors show why.")
         }

@@ -44,6 +44,8 @@ package struct TroubleHistory: Sendable {
     private var historyNumber: Int?
     private var isPlayground: Bool = false
     private var plannedAt: Moment?
+    /// The last time at which the cluster had no leader.
+    private var leaderlessAt: Moment?
 
     package init(_ thresholds: Thresholds) { self.thresholds = thresholds }
 
@@ -104,6 +106,7 @@ package struct TroubleHistory: Sendable {
         // A playground shares its processors with this console, and its faults are the user's.
         if isPlayground, !key.isAboutDisk { return }
         if let plannedAt, occurrence.from.since(plannedAt) < Self.plannedSpan, !key.isAbsence { return }
+        if let leaderlessAt, occurrence.from.since(leaderlessAt) < Self.plannedSpan, key.needsLeader { return }
         occurrences[key, default: Occurrences()].add(occurrence)
     }
 
@@ -112,6 +115,12 @@ package struct TroubleHistory: Sendable {
     /// - Parameter isConfirmed: a whole inspection has found them. Otherwise a problem needs two looks.
     package mutating func take(_ found: [Problem], isConfirmed: Bool, at now: Moment) {
         let weight: TimeSpan = Thresholds.Recurrence.long / (isConfirmed ? 1 : 2)
+        if found.contains(where: { $0.kind == .noQuorum || $0.kind == .noLeader }) {
+            leaderlessAt = now
+            for key in occurrences.keys where key.needsLeader {
+                occurrences[key]?.remove { now.since($0.until) < Self.plannedSpan }
+            }
+        }
         var present: Set<Problem.Kind> = []
         for problem in found where problem.severity > .note && !problem.isRecurring && problem.kind.comesAndGoes {
             let kind: Problem.Kind = problem.kind.rule?.isAboutSpeed == true ? Self.slowness : problem.kind
@@ -162,6 +171,12 @@ extension TroubleHistory.Key {
         case .problem(.down), .problem(.unanswered): true
         default: false
         }
+    }
+
+    /// Such calls wait while there is no leader, which is a problem of its own.
+    fileprivate var needsLeader: Bool {
+        guard case .stall(let sign, _) = self else { return false }
+        return [.writes, .reads, .confirmation, .commit, .connection, .readIndex, .failures].contains(sign)
     }
 
     fileprivate var isAboutDisk: Bool {

@@ -3,9 +3,6 @@ import QuarterdeckModel
 
 /// Puts the repairs of members into words. Problems, alerts, the panel of repairs and its pages all print these.
 package struct Advice {
-    /// For members that are not known by name.
-    static let blocked = "A hung disk or a defragmentation blocks a member. Check the storage before any restart."
-
     private let cluster: ClusterState
     private let verdict: ClusterVerdict
     /// The end of a sentence whose steps are on a page of their own.
@@ -39,27 +36,40 @@ package struct Advice {
     /// One or two sentences for the members of each repair. Members that must only be started come last.
     package func text(for away: [MemberVerdict]) -> String {
         let repairs = away.compactMap(\.repair).uniqued().sorted { $0 != .start && $1 == .start }
-        var sentences: [String] = repairs.compactMap { repair in
-            text(of: repair, for: away.filter { $0.repair == repair })
+        let steps: [String] = repairs.compactMap { repair in text(of: repair, for: away.filter { $0.repair == repair })
         }
-        let hidden = hidden(among: away)
-        if let command = command(adding: hidden) {
-            let place = hidden.count == 1 ? "its own node" : "their own nodes"
-            sentences.insert("First look at \(Format.list(hidden.map(\.name))) from \(place): \(command).", at: 0)
-        }
-        return sentences.joined(separator: " ")
+        return (steps + [inquiry(into: away)?.text].compactMap(\.self)).joined(separator: " ")
     }
 
-    private func hidden(among away: [MemberVerdict]) -> [MemberVerdict] {
-        away.filter { $0.isSeenOnlyFromPeers && $0.repair != nil }
+    /// About those of the members whose trouble has no proven cause. nil: there are none.
+    func inquiry(into away: [MemberVerdict]) -> Inquiry? {
+        let open = away.filter { member in
+            switch member.repair {
+            case nil: false
+            case _ where member.isSeenOnlyFromPeers: true
+            case .inspect: !member.failsHandshake
+            case .reconnect: linkRepair(of: away) == nil && !awaitsOthers([member]) && cluster.kind == .attached
+            case .start: !isSeenOnItsNode(member)
+            case .findMachine: true
+            default: false
+            }
+        }
+        return open.isEmpty ? nil : Inquiry(cluster: cluster, members: open)
     }
 
-    /// The command that shows these members from their own nodes. nil: it would show nothing new.
-    func furtherLook(at away: [MemberVerdict]) -> String? { command(adding: hidden(among: away)) }
+    /// A firewall refuses connections too, so only the member's own node shows that it is down.
+    private func isSeenOnItsNode(_ member: MemberVerdict) -> Bool {
+        guard let survey = cluster.survey, survey.hosts != nil || member.isSeenOnlyFromPeers else { return true }
+        return survey.members.contains { $0.name == member.name && $0.hasNode }
+    }
+
+    private func awaitsOthers(_ group: [MemberVerdict]) -> Bool {
+        group.allSatisfy { $0.state == .noLeader } && members.contains { $0.state == .down }
+    }
 
     /// The most exact of these members' lines about their peers. A peer that is down explains a failed connection.
     private func peerError(of group: [MemberVerdict]) -> (member: MemberVerdict, error: PeerError)? {
-        let isExplained = members.contains { $0.state == .down && !$0.basis.isInferred }
+        let isExplained = members.contains { $0.state == .down && !$0.basis.isInferred || !$0.hasJoined }
         let all = group.compactMap { member in member.peerError.map { (member: member, error: $0) } }
         return all.filter { !isExplained || $0.error.cause > .network }.max { $0.error.cause < $1.error.cause }
     }
@@ -91,8 +101,9 @@ package struct Advice {
             let own = cluster.survey?.members.first(where: { $0.hasNode && $0.name == member.name })?.peerURLs,
             !own.isEmpty, Set(own).isDisjoint(with: listed)
         else { return nil }
-        return "The peers dial \(member.name) at \(Format.list(listed)), and its settings have another peer URL. Run: "
-            + "etcdctl member update \(Format.hex(member.id)) --peer-urls \(own.joined(separator: ","))"
+        let fact = "The peers dial \(member.name) at \(Format.list(listed)), and its settings have another peer URL."
+        guard hasQuorum else { return "\(fact) Give it the old one back, since a change needs a quorum." }
+        return "\(fact) Run: etcdctl member update \(Format.hex(member.id)) --peer-urls \(own.joined(separator: ","))"
     }
 
     private func isPod(_ member: MemberVerdict) -> Bool {
@@ -103,21 +114,10 @@ package struct Advice {
     package var secondView: String {
         let hidden = voters.filter(\.isSeenOnlyFromPeers)
         let names = Format.list(hidden.map(\.name))
-        guard let command = command(adding: hidden) else {
+        guard let command = Inquiry(cluster: cluster, members: hidden).command else {
             return "Attach to \(names) from another machine. If they work, repair the network of this node."
         }
-        return "Look from the side of \(names): \(command)"
-    }
-
-    /// The command that also opens the nodes of these members. nil: there are none, or ssh has failed for a node.
-    private func command(adding hidden: [MemberVerdict]) -> String? {
-        guard let survey = cluster.survey, !hidden.isEmpty, survey.failures.count < hidden.count else { return nil }
-        let hosts: [(name: String, host: String)] = hidden.map { member in
-            let listed = cluster.members.first { $0.id == member.id }?.peerURLs
-            let url = (listed ?? survey.members.first { $0.name == member.name }?.peerURLs)?.first
-            return (member.name, (url?.hostPart ?? "").filter { !"[]".contains($0) })
-        }
-        return survey.command(adding: hosts)
+        return "To see more: \(command)"
     }
 
     private func text(of repair: Repair, for group: [MemberVerdict]) -> String? {
@@ -127,12 +127,11 @@ package struct Advice {
         switch repair {
         case .resume: return "Resume \(names)."
         case .wait: return "Wait until the shutdown of \(names) has ended. etcd takes up to 15 s."
-        case .checkStorage:
-            return "A hung disk or a defragmentation blocks \(names). Check the storage before any restart."
+        case .join: return joining(group)
         case .start:
             guard cluster.kind == .attached else { return "Start \(names) again." }
-            if command(adding: group.filter(\.isSeenOnlyFromPeers)) != nil {
-                return "If \(names) \(isOne ? "is" : "are") down there without an error, start \(them) again."
+            guard group.allSatisfy(isSeenOnItsNode) else {
+                return "If \(names) \(isOne ? "is" : "are") down without an error, start \(them) again."
             }
             if group.allSatisfy(isPod) {
                 return "kubelet has not started \(names) again. Make sure that it runs there and has etcd's manifest: "
@@ -145,8 +144,10 @@ package struct Advice {
             return "Raise the memory limit of \(names), or stop the client that fills it. Then start \(them) again."
         case .changeAddress:
             let id = isOne && group[0].id != .none ? Format.hex(group[0].id) : "ID"
-            return "The node of \(names) lacks the address in its settings. Give it back. Or put the new one into the "
-                + "settings and the certificates, and run: etcdctl member update \(id) --peer-urls NEW_URL"
+            let fix = "The node of \(names) lacks the address in its settings. Give it back."
+            guard hasQuorum else { return fix }
+            return "\(fix) Or put the new one into the settings and the certificates, and run: "
+                + "etcdctl member update \(id) --peer-urls NEW_URL"
         case .findKiller:
             let starts = group.map(\.starts).max() ?? 0
             let tool = group.allSatisfy(isPod) ? "crictl ps -a, then crictl inspect" : "systemctl status, and dmesg"
@@ -154,30 +155,36 @@ package struct Advice {
                 + "help. Look for what ends the process, such as a memory limit or a liveness probe: \(tool)."
         case .replace(let cause): return "\(loss(cause, of: names, isOne: isOne)) \(replacement(of: group))"
         case .reconnect:
-            if let exact = linkRepair(of: group) { return exact }
-            // It waits for the members that are down.
-            if group.allSatisfy({ $0.state == .noLeader }), members.contains(where: { $0.state == .down }) {
-                return nil
-            }
-            let network = "Look at the network between \(names) and the other members"
-            // A member whose disk hangs, or that gets no processor time, sends nothing either.
-            guard cluster.kind == .attached else { return network + "." }
-            return "\(network), at the peer certificates, and at \(isOne ? "its disk and processor" : "their disks")."
+            return cluster.kind == .attached ? linkRepair(of: group) : "Repair the links of \(names)."
         case .findMachine:
-            let look = "Look at the machine of \(names), and at the network and firewall in front of it."
-            guard hasQuorum, isOne else { return look }
+            guard hasQuorum, isOne else { return nil }
             let command = "etcdctl member remove \(Format.hex(group[0].id))"
-            return "\(look) If the machine is gone for good, remove \(names): D in Members, or \(command)."
-        case .inspect:
-            if let tls = group.lazy.compactMap({ $0.reason.flatMap(tlsRemedy) }).first { return tls }
-            return "Look at the process and the disk of \(names), and at the network and firewall in front of \(them)."
+            return "If its machine is gone for good, remove \(names): D in Members, or \(command)."
+        case .inspect: return group.lazy.compactMap { $0.reason.flatMap(tlsRemedy) }.first
         }
+    }
+
+    func joining(_ group: [MemberVerdict]) -> String {
+        let names = Format.list(group.map(\.name))
+        let flags = "the flags that Enter shows on its row in Members"
+        let isStale =
+            members.contains { $0.peerError?.cause == .clusterID }
+            || group.contains { [.dataLost, .dataDamaged, .removed].contains($0.fatalLine?.cause) }
+        if isStale { return "Stop \(names), and start it with an empty data directory and \(flags)." }
+        let start =
+            group.contains(where: \.needsRepair) ? "Fix the error that it logged. Start" : "If it does not run, start"
+        let step = linkRepair(of: members) ?? "\(start) \(names) with \(flags)."
+        if verdict.leadership.exists { return "\(step) If it will never join, remove it: D in Members." }
+        guard voters.count(where: \.hasJoined) <= voters.count / 2, let survivor = voters.first(where: \.isReached)
+        else { return step }
+        return "\(step) If it will never join, continue with \(survivor.name) alone" + pointer
     }
 
     private func loss(_ cause: FatalLine.Cause, of names: String, isOne: Bool) -> String {
         let fact =
             switch cause {
             case .dataDamaged: "The data of \(names) are damaged"
+            case .panic: "Unless its line names another cause, the data of \(names) are damaged"
             case .removed: "\(names) \(isOne ? "was" : "were") removed from the cluster"
             default: "\(names) \(isOne ? "has lost its" : "have lost their") data"
             }
@@ -191,7 +198,8 @@ package struct Advice {
         if let survivor = voters.first(where: \.isReached) {
             return "Continue with \(survivor.name) alone" + pointer
         }
-        let source = voters.first { !$0.hasLostData } ?? voters.first { $0.fatalLine?.cause == .dataDamaged }
+        let source =
+            voters.first { !$0.hasLostData } ?? voters.first { [.dataDamaged, .panic].contains($0.fatalLine?.cause) }
         let save = source.map { "save the keys of \($0.name) on its node: \(rescue(of: $0.name)). " }
         let restore = save.map { $0 + "Then restore that file" } ?? "restore a backup"
         let step = restore + pointer

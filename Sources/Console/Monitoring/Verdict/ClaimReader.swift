@@ -94,10 +94,36 @@ extension Health {
         let isLoggedIn = isKnown && cluster.connection == .connected
         let dispensable = isLoggedIn ? verdict.quorum.dispensable : []
         let mayFail = verdict.members.filter { dispensable.contains($0.id) }.map(\.name)
+        let silent =
+            isLoggedIn && cluster.kind == .attached ? verdict.members.filter { $0.isVoter && !$0.isReached } : []
         // Without a login, the observer can find a cluster broken, and cannot find it healthy.
         let worst = problems.first { $0.kind != .loginRefused }?.severity
         let status: ClusterHealth.Status =
-            isKnown && worst == .critical ? .critical : !isLoggedIn ? .unknown : worst == .warning ? .warning : .ok
+            isKnown && worst == .critical
+            ? .critical : !isLoggedIn ? .unknown : worst == .warning ? .warning : silent.isEmpty ? .ok : .unknown
         self.init(problems: problems, claims: claims, gaps: reader.gaps, mayFail: mayFail, status: status, at: now)
+        writes = cluster.writeText(verdict, problems: problems, at: now)
+        silence = silent.first.map { first in
+            "\(Format.list(silent.map(\.name))) \(silent.count == 1 ? "does" : "do") not respond \(first.vantage)."
+        }
+    }
+}
+
+extension ClusterState {
+    /// `Can write: m1 and m2 are its quorum.` Only a recent commit proves that. nil: the worst problem states whether
+    /// it can write, or that is not known.
+    package func writeText(_ verdict: ClusterVerdict, problems: [Problem], at now: Moment) -> String? {
+        guard kind == .attached, connection == .connected, split == nil, !isBehindProxy else { return nil }
+        if let stop = problems.first(where: \.stopsWrites) { return stop == problems.first ? nil : "Cannot write." }
+        guard verdict.leadership.exists, verdict.quorum.facts.holds,
+            verdict.leader.flatMap({ verdict[$0] })?.isMissing != true
+        else { return nil }
+        let quorum = verdict.quorum.majority.subtracting(verdict.quorum.proof?.failing ?? [])
+        let names = verdict.members.filter { quorum.contains($0.id) }.map(\.name)
+        let hasCommitted = checks?.current(at: now).contains { $0.topic == .commits && $0.state == .holds } == true
+        guard names.count >= verdict.quorum.needed else { return hasCommitted ? "Can write." : nil }
+        let list = Format.list(names)
+        return hasCommitted
+            ? "Can write: \(list) \(names.count == 1 ? "is" : "are") its quorum." : "Has a quorum: \(list)."
     }
 }

@@ -65,7 +65,15 @@ struct MemberRules {
         // Several members may share a machine.
         let hosts = own.map(\.endpoint.hostPart) + (survey.nodes.isEmpty ? [cluster.name.hostPart] : [])
         let host = member.endpoint.hostPart
-        return !hosts.contains(host) && !["localhost", "[::1]"].contains(host) && !host.hasPrefix("127.")
+        return !hosts.contains(host) && !host.isLoopback
+    }
+
+    private func vantage(of member: MemberState) -> String {
+        let own = cluster.survey?.members.filter(\.hasNode) ?? []
+        guard let first = own.first else { return "from this machine" }
+        if cluster.survey?.nodes.isEmpty == true { return "through kubectl" }
+        let hasNode = own.contains { $0.isSame(name: member.name, peerURLs: member.peerURLs) }
+        return hasNode ? "from its own node" : "from the node of \(first.name)"
     }
 
     private func verdict(_ member: MemberState) -> MemberVerdict {
@@ -109,8 +117,9 @@ struct MemberRules {
             id: member.id, name: member.name, isVoter: member.role != .learner, state: found.state, basis: basis,
             standing: found.state, since: since, reason: reason, report: found.report, isReached: member.responds,
             hasEnded: hasEnded, isHeardByPeers: isHeard, isSeenOnlyFromPeers: isSeenOnlyFromPeers(member))
-        verdict.peerError = trouble?.peerError
-        verdict.starts = trouble?.starts ?? 0
+        verdict.trouble = trouble
+        verdict.hasJoined = isOwned || member.hasStarted || member.responds
+        verdict.vantage = vantage(of: member)
         if !member.isUp, !verdict.works, basis.source != .log { verdict.fatalLine = member.fatalLine }
         if !isReported, let (state, source) = activity(of: member) {
             verdict.state = state
@@ -246,11 +255,13 @@ extension MemberVerdict {
         MemberVerdict(
             id: id, name: name, isVoter: isVoter, state: .unknown,
             basis: Basis(.probe, isBeginningSeen: basis.isBeginningSeen), standing: .unknown, since: since,
-            reason: reason, isReached: false, isSeenOnlyFromPeers: true, fatalLine: fatalLine)
+            reason: reason, isReached: false, isSeenOnlyFromPeers: true, fatalLine: fatalLine, vantage: vantage)
     }
 }
 
 extension String {
+    var isLoopback: Bool { ["localhost", "::1", "[::1]"].contains(self) || hasPrefix("127.") }
+
     /// Of `HOST:PORT`, or of a URL.
     var hostPart: String {
         let address = firstRange(of: "://").map { self[$0.upperBound...] } ?? self[...]

@@ -27,10 +27,18 @@ package struct MemberVerdict: Hashable, Sendable {
     package var isSeenOnlyFromPeers = false
     /// nil: it runs, or its log is not read or has no such line.
     package var fatalLine: FatalLine?
-    /// nil: its log has no current one.
-    var peerError: PeerError?
+    /// The current trouble in its log.
+    var trouble: LoggedTrouble?
+    /// False: an attached cluster lists it, and it has neither registered nor responded.
+    var hasJoined = true
+    /// The place at which the probes start: `from its own node`.
+    package var vantage = "from this machine"
+
+    var peerError: PeerError? { trouble?.peerError }
     /// The starts in its log since it last served.
-    var starts = 0
+    var starts: Int { trouble?.starts ?? 0 }
+    /// It has begun a handshake, so it runs.
+    package var failsHandshake: Bool { reason?.contains("TLS") == true }
 
     /// The cluster has it.
     package var works: Bool { !isMissing && !isUnseen && standing != .starting }
@@ -66,8 +74,7 @@ extension MemberVerdict {
             since: presence.since, reason: presence.reason, isReached: presence == .answers)
         isSeenOnlyFromPeers = !expected.hasNode && !expected.endpoint.isEmpty
         fatalLine = state == .down ? expected.fatalLine : nil
-        peerError = trouble?.peerError
-        starts = trouble?.starts ?? 0
+        self.trouble = trouble
     }
 }
 
@@ -81,6 +88,7 @@ extension LoggedTrouble {
         var result = self
         if let at = peerError?.at, now.since(at) > Self.life { result.peerError = nil }
         if let at = waitingAt, now.since(at) > Self.life { result.waitingAt = nil }
+        result.errors = errors?.filter { now.since($0.at) <= .minutes(5) }
         return result
     }
 }

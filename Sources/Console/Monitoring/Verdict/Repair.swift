@@ -7,7 +7,8 @@ package enum Repair: Hashable, Sendable {
     case resume
     /// It is shutting down.
     case wait
-    case checkStorage
+    /// It was added, and has not joined.
+    case join
     /// No process has its address, and nothing shows that a start would fail.
     case start
     /// Its fatal line names an obstacle that is not in its data.
@@ -30,7 +31,8 @@ extension MemberVerdict {
         switch state {
         case .paused: return .resume
         case .stopping: return .wait
-        case .blocked: return .checkStorage
+        case .blocked: return .inspect
+        case .starting: return hasJoined ? nil : .join
         case .cutOff: return .reconnect
         case .noLeader: return isReached ? nil : .reconnect
         case .down, .hung, .unknown: break
@@ -42,7 +44,8 @@ extension MemberVerdict {
             case .diskFull: return .freeDisk
             case .outOfMemory: return .raiseMemory
             case .addressGone: return .changeAddress
-            case nil: return .fixError
+            case .panic where starts > 0: return .replace(.panic)
+            case nil, .panic: return .fixError
             case .killed: break
             }
         }

@@ -80,7 +80,9 @@ final class ClusterMonitor: Sendable {
             state.withLock { $0.revisions.saw(revision, at: Clock.now()) }
             observer.send(.report(.revision(revision)))
         case .logs(let lines):
-            let relevant = lines.filter(\.concernsState)
+            // A member's newest line shows whether it has run since a fatal one.
+            let newest = Dictionary(lines.filter(\.isMembersOwn).map { ($0.source, $0) }) { $1 }.values
+            let relevant = lines.filter(\.concernsState) + newest.filter { !$0.concernsState }
             if !relevant.isEmpty { observer.send(.report(.logs(relevant))) }
             receive(logged: lines.flatMap(\.consensus))
         case .time(let time):

@@ -6,6 +6,8 @@ package struct TunnelledCluster: Sendable {
     package var endpoints: [Endpoint]
     let way: any ConnectionRoute
     package var tls: ClientConfiguration.TLS?
+    /// By host: the certificates of each member's own node.
+    package internal(set) var hostTLS: [String: ClientConfiguration.TLS] = [:]
     /// The password of `root`, if the member's settings have it.
     package var rootPassword: String?
     package internal(set) var logs: [MemberLog] = []
@@ -14,10 +16,11 @@ package struct TunnelledCluster: Sendable {
     /// The `ssh://` addresses, and the reasons for those that could not be used.
     package internal(set) var nodes: [String] = []
     package internal(set) var failures: [String] = []
-    /// By client address, for members that do not serve `/metrics` there.
+    /// By client address: the members' own ports for `/metrics`, and their client ports on the nodes' loopback.
     var metrics: [Endpoint.Address: Endpoint] = [:]
+    var loopbacks: [Endpoint.Address: Endpoint] = [:]
 
-    package var route: TunnelRoute { TunnelRoute(way: way, metrics: metrics) }
+    package var route: TunnelRoute { TunnelRoute(way: way, metrics: metrics, loopbacks: loopbacks) }
 }
 
 /// A member that the settings on a node or in a pod name.
@@ -31,14 +34,15 @@ package struct ConfiguredMember: Sendable {
     /// The settings are its own.
     package var hasNode = false
     package var isStaticPod = false
+    /// A command line that shows the state of its process.
+    package var inspection: String?
 }
 
-/// The route of a client through a tunnel. It also knows where the members serve their metrics.
+/// The route of a client through a tunnel. It also knows the members' other ports.
 package struct TunnelRoute: ConnectionRoute {
     let way: any ConnectionRoute
-    let metrics: [Endpoint.Address: Endpoint]
-
-    package func metricsEndpoint(of client: Endpoint) -> Endpoint { metrics[client.address] ?? client }
+    package let metrics: [Endpoint.Address: Endpoint]
+    package let loopbacks: [Endpoint.Address: Endpoint]
 
     package func entrance(to address: Endpoint.Address, on loop: any EventLoop) -> EventLoopFuture<Endpoint.Address> {
         way.entrance(to: address, on: loop)

@@ -111,7 +111,7 @@ package enum Tunnels {
         return client.advertisedURLs(within: limit).map(EtcdSettings.endpoints)
     }
 
-    /// The first node's own member decides. The other members of its settings may have become other clusters.
+    /// The longest list of the nodes' own members decides. The others in their settings may have become other clusters.
     private static func advertisedEndpoints(
         of cluster: inout TunnelledCluster, _ settings: ClientConfiguration
     ) -> [Endpoint] {
@@ -119,8 +119,16 @@ package enum Tunnels {
             memberList(at: endpoints, settings, within: limit)
         }
         guard !cluster.nodes.isEmpty else { return ask(cluster.endpoints, within: .seconds(2)) ?? [] }
+        let named = cluster.members.filter(\.hasNode)
+        var longest: [Endpoint]?
+        for member in named where !named.allSatisfy({ $0.endpoints.contains(where: (longest ?? []).contains) }) {
+            guard let list = ask(member.endpoints, within: .seconds(1)), list.count > longest?.count ?? -1 else { continue }
+            longest = list
+            // Its certificates are also used for the members whose nodes were not named.
+            cluster.tls = member.endpoints.first?.host.flatMap { cluster.hostTLS[$0] } ?? cluster.tls
+        }
+        if let longest { return longest }
         let own = cluster.members[0].endpoints
-        if let found = ask(own, within: .seconds(1)) { return found }
         if own != cluster.endpoints { return ask(cluster.endpoints, within: .seconds(2)) ?? [] }
         // The settings of kubeadm's first node name no other member, but its log does.
         guard let first = own.first, !first.isLoopback else { return [] }

@@ -213,7 +213,8 @@ struct ModelCluster {
             let found = reached.sorted().compactMap {
                 EndpointIdentity(known.endpoint, status: status(of: $0), list: list(of: $0))
             }
-            return (.others(found.filter { ($0.memberID, $0.clusterID) != (known.memberID, known.clusterID) }), 1)
+            let others = found.filter { ($0.memberID, $0.clusterID) != (known.memberID, known.clusterID) }
+            return (.others(BalancedMembers(others)), 1)
         case .read(let endpoint): return timed(call(endpoint, isNew: true) { $0.read($1) }, ProbeResponse.read)
         case .reread(let endpoint): return timed(call(endpoint) { $0.read($1) }, ProbeResponse.read)
         case .timing(let endpoint, let withRead):

@@ -54,10 +54,18 @@ import Testing
         for name in health.mayFail where !model.mayFail(Int(name.dropFirst()) ?? 0) {
             objections.append("\(name) may fail")
         }
-        if trouble.faults.allSatisfy({ $0.kind == "unreachable" }),
-            health.status == .warning || health.status == .critical
-        {
+        // An endpoint that the user gave should respond.
+        let alerts = health.problems.filter { $0.severity > .note && $0.kind.rule != .answersLost }
+        if trouble.faults.allSatisfy({ $0.kind == "unreachable" }), !alerts.isEmpty, health.status != .unknown {
             objections.append("an alert on a healthy cluster")
+        }
+        if health.status == .ok, (0..<trouble.voters).contains(where: { trouble.has("unreachable", on: $0) }),
+            trouble.endpoints != "balancer"
+        {
+            objections.append("green beside a silent voter")
+        }
+        if health.writes?.hasPrefix("Can write") == true, !trouble.members.contains(where: model.commits) {
+            objections.append("it cannot write")
         }
         if trouble.faults.isEmpty, trouble.learners == 0 {
             let open = health.claims.filter { $0.state != .holds && ($0.kind != .data || trouble.login != "plain") }
@@ -140,8 +148,8 @@ import Testing
 
     @Test(arguments: [0, 1]) func aMemberThatResetsOnlyOurConnectionsIsNotDown(member: Int) {
         let health = Self.check(Fault(kind: "unreachable", member: member, how: "reset"))
-        #expect(health.status == .ok)
-        #expect(health.sentence == "Healthy. Not checked: the state of m\(member) (m\(member) does not answer here).")
+        #expect(health.status == .warning && health.sentence.hasPrefix("Can write: m0, m1 and m2 are its quorum."))
+        #expect(health.sentence.contains("m\(member) does not respond from this machine (connection refused)."))
     }
 
     @Test func noAdviceRemovesAMemberWhoseCertificateHasExpired() {

@@ -113,8 +113,9 @@ extension Guide {
         let heading = !away.isEmpty && away.allSatisfy(\.canBeStarted) ? "Start them again" : "Bring them back"
         parts += [.heading("1  \(heading)"), .text(steps.filter { !$0.isEmpty }.joined(separator: " "))]
         let survivor = Guide.survivor(of: cluster, verdict)
-        // Members that were probed only from another node may work.
-        if survivor == nil, away.contains(where: \.isSeenOnlyFromPeers), cluster.survey?.failures.isEmpty == true {
+        // Members that were probed only from another node may work, and those that fail a handshake run.
+        let isHidden = survivor == nil && away.contains(where: \.isSeenOnlyFromPeers) && cluster.survey?.failures.isEmpty == true
+        if isHidden || away.contains(where: \.failsHandshake) {
             self.init(Guide.quorumTitle, parts)
             return
         }

@@ -19,6 +19,9 @@ struct QuorumOutlook {
 
     var lines: [[Span]] {
         if after.holds { return QuestionText.wrapped("\(time): \(after.sentence).", after.working == after.needed ? .warn : .text) }
+        if before.isLed == false, !before.lacksOnlyLeader {
+            return QuestionText.wrapped("The cluster has no quorum, and a change of the members needs one. Recover it first.", .bad)
+        }
         if after.lacksOnlyLeader { return QuestionText.wrapped("The cluster does not have a leader now: wait for the election.", .bad) }
         if after.isOpen { return QuestionText.wrapped("\(time): \(after.sentence). If they do not work, this stops the cluster.", .bad) }
         guard before.holds else {
@@ -110,7 +113,10 @@ struct RemoveMember: Question {
         let leads = model.verdict.leader == member
         var lines = outlook(model.world).lines
         if let found = model.verdict[member], found.works, !found.isReached {
-            lines += QuestionText.wrapped("It works\(found.report.map { ": \($0)" } ?? ""). Only this machine cannot reach it.", .warn)
+            lines += QuestionText.wrapped("It works\(found.report.map { ": \($0)" } ?? ""). It does not respond \(found.vantage).", .warn)
+        }
+        if let endpoint = model.cluster.members.first(where: { $0.id == member && $0.hasStarted })?.endpoint {
+            lines += QuestionText.wrapped("Clients that know only \(endpoint) lose the cluster.")
         }
         if model.cluster.successor(of: member, at: model.now, faults: model.faults.map(\.fault)) != nil {
             lines += QuestionText.wrapped("It leads: another voter takes over first.", .warn)

@@ -120,7 +120,11 @@ extension ClusterReader {
         let all = problems, problems = all.filter { $0.severity > .note }
         if let worst = problems.first {
             // Each member on the smaller side of a partition has the same problem.
-            return sentence(of: worst, next: problems.dropFirst().filter { $0.cause != worst.cause }[...])
+            var result = sentence(of: worst, next: problems.dropFirst().filter { $0.cause != worst.cause }[...])
+            guard let writes = cluster.writeText(verdict, problems: problems, at: now) else { return result }
+            let texts = result.line.texts, brief = writes.prefix { $0 != ":" && $0 != "." } + "."
+            result.line.texts = texts.map { "\(writes) \($0)" } + texts.map { "\(brief) \($0)" } + texts.suffix(1)
+            return result
         }
         guard case .connected = cluster.connection, hasClusterData else { return Sentence(.neutral, connectionText.capitalizedFirst) }
         let (lead, isLed) = leadText, quorum = quorumText
@@ -145,6 +149,10 @@ extension ClusterReader {
         guard !health.isOpen else {
             // Members lists the checks that are open.
             return Sentence(.neutral, "Checking. \(lead) \(quorum)", "Checking. \(lead)", "Checking.", next: next)
+        }
+        if let silence = health.silence {
+            let step = problems.lazy.compactMap(\.furtherLook).first.map(Self.line(ofCommand:))
+            return Sentence(.neutral, "\(health.writes ?? lead) \(silence)", "\(lead) \(silence)", silence, next: step ?? next)
         }
         guard let gaps = health.gapTexts.first else {
             return Sentence(.good, "Healthy. \(lead) \(quorum)", "Healthy. \(quorum)", "Healthy. \(lead)", next: next)
@@ -191,11 +199,15 @@ extension ClusterReader {
             return Sentence(line: line, facts: others(rest.count - 1), next: rest.first.map(Self.line))
         }
         if let command = problem.furtherLook, next.isEmpty {
-            let texts = ["To see more: \(command)", command, "View 6 has the next step."]
-            let below = Sentence.Line(tone: .neutral, texts: texts)
-            return Sentence(line: Self.line(of: problem), next: below)
+            var line: Sentence.Line = Self.line(of: problem)
+            line.texts.removeAll { $0.hasSuffix(command) }
+            return Sentence(line: line, next: Self.line(ofCommand: command))
         }
         return Sentence(line: Self.line(of: problem), facts: others(next.count - 1), next: next.first.map(Self.line))
+    }
+
+    private static func line(ofCommand command: String) -> Sentence.Line {
+        Sentence.Line(tone: .neutral, texts: ["To see more: \(command)", command, "View 6 has the next step."])
     }
 
     private func isDown(_ problem: Problem) -> Bool {

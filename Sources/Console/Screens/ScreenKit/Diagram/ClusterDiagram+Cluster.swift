@@ -64,12 +64,13 @@ extension ClusterDiagram {
         let facts: QuorumFacts = world.quorumFacts()
         guard facts.voters > 0, world.cluster.connection == .connected else { return [] }
         let needed = Span(" · \(facts.needed) of \(facts.voters) needed", .dim)
-        if side.isEmpty, isStarting { return [Span("starting", .dim), needed] }
+        if side.isEmpty, isStarting, problem == nil { return [Span("starting", .dim), needed] }
         if facts.isOpen || world.verdict.isOneSided { return [Span("quorum not known from here", .warn), needed] }
         if side.isEmpty, !facts.holds { return [Span("cannot write: no quorum", .bad, .bold), needed] }
         let names: String = nodes.filter { side.contains($0.id) }.map(\.name).joined(separator: " ")
         let who: String = names.cellWidth <= 20 ? names : Format.plural(Int64(side.count), "voter")
-        let quorum: [Span] = Self.leavesOutVoters(side, in: world) ? [Span(" · quorum: \(who)", .dim)] : []
+        let isNamed: Bool = Self.leavesOutVoters(side, in: world) && facts.isLed != false
+        let quorum: [Span] = isNamed ? [Span(" · quorum: \(who)", .dim)] : []
         return [writes(side: side, problem: problem, in: world)] + quorum + [needed]
     }
 

@@ -35,7 +35,7 @@ extension Glossary {
             "The bar in a node is its election timer, and a dot on a link shows that heartbeats arrive. Each heartbeat "
             + "fills the bar, and a node whose bar runs out starts an election.",
         "stopping | @overview | @members": "It has closed its client port, and works with its peers until it ends. That takes up to 15 s.",
-        "blocked | @overview | @members": "Its process runs, but a hung disk or a defragmentation holds up its calls. A restart does not repair a disk.",
+        "blocked | @overview | @members": "Its process runs, but its calls that need the store or the log wait. Find out why before you restart it.",
         "holder of a lock | ★ | @overview": "This program holds a lock or an election that its replicas want. Another one takes over if it fails.",
         "program | ▴ | ◂ | @overview":
             "A name beside a node is a program that calls it. An exclamation mark means that the program has trouble, "

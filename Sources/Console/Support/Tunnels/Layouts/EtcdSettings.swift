@@ -132,12 +132,21 @@ package struct EtcdSettings {
 
     var dataDirectory: String? { path("data-dir") }
 
-    /// Where `/metrics` is, if `--listen-client-http-urls` has taken it off the client port.
-    var separateMetrics: Endpoint? {
-        guard let urls = flags["listen-client-http-urls"], !urls.isEmpty else { return nil }
-        let all = Self.endpoints(ListText.words(flags["listen-metrics-urls"] ?? "") + ListText.words(urls))
+    /// A port that serves `/metrics` beside the client port, or in its place.
+    var metricsPort: Endpoint? {
+        let all = listeners("listen-metrics-urls") + listeners("listen-client-http-urls")
         return all.first { !$0.isLoopback } ?? all.first
     }
+
+    /// The same, if `--listen-client-http-urls` has taken `/metrics` off the client port.
+    var separateMetrics: Endpoint? { listeners("listen-client-http-urls").isEmpty ? nil : metricsPort }
+
+    /// A client port on the node's loopback that the member does not advertise.
+    var loopbackPort: Endpoint? {
+        endpoints.contains(where: \.isLoopback) ? nil : listeners("listen-client-urls").first(where: \.isLoopback)
+    }
+
+    private func listeners(_ flag: String) -> [Endpoint] { Self.endpoints(ListText.words(flags[flag] ?? "")) }
 
     // MARK: Certificates
 

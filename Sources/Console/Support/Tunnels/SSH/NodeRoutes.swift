@@ -6,8 +6,11 @@ import NIOCore
 struct NodeRoutes: ConnectionRoute {
     /// Not empty. `hosts` are those of the node's own member.
     let tunnels: [(tunnel: SSHTunnel, hosts: Set<String>)]
+    /// All nodes have the same loopback addresses, so each of those has an alias.
+    var aliases: [Endpoint.Address: (tunnel: SSHTunnel, address: Endpoint.Address)] = [:]
 
     private func tunnel(to address: Endpoint.Address) -> SSHTunnel {
+        if let alias = aliases[address] { return alias.tunnel }
         var own: SSHTunnel?
         if case .tcp(let host, _) = address { own = tunnels.first { $0.hosts.contains(host) }?.tunnel }
         // Another node has another member at a loopback address.
@@ -20,10 +23,10 @@ struct NodeRoutes: ConnectionRoute {
     }
 
     func entrance(to address: Endpoint.Address, on loop: any EventLoop) -> EventLoopFuture<Endpoint.Address> {
-        tunnel(to: address).entrance(to: address, on: loop)
+        tunnel(to: address).entrance(to: aliases[address]?.address ?? address, on: loop)
     }
 
     func fault(on address: Endpoint.Address, mayBeRefusal: Bool) -> String? {
-        tunnel(to: address).fault(on: address, mayBeRefusal: mayBeRefusal)
+        tunnel(to: address).fault(on: aliases[address]?.address ?? address, mayBeRefusal: mayBeRefusal)
     }
 }
