@@ -27,7 +27,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ or $labels.cluster $labels.instance $labels.job }}: no quorum"
-          description: Too few voting members work together. Writes wait. Start the missing members again, or look at the network and the peer certificates.
+          description: Too few voting members work together. Writes wait. quarterdeck attach --alerts has the evidence.
 
       - alert: etcdNoLeader
         expr: |
@@ -39,7 +39,7 @@ groups:
           summary: "{{ or $labels.subject $labels.instance }} has no leader"
           description: >-
             {{ if $labels.subject }}{{ $labels.subject }} is cut off from the other members.{{ else }}Writes and linearizable reads wait.{{ end }}
-            Look at the network between the members.
+            quarterdeck attach --alerts has the evidence.
 
       - alert: etcdMembersDown
         expr: quarterdeck_problem{problem="etcdMembersDown"} or quarterdeck:member_target_up == 0
@@ -50,7 +50,7 @@ groups:
           description: >-
             {{ with printf "quarterdeck_voters_working{job=%q,instance=%q}" $labels.job $labels.instance | query }}{{ . | first | value }} voting members work{{ end }}
             {{- with printf "quarterdeck_voters_needed{job=%q,instance=%q}" $labels.job $labels.instance | query }}, {{ . | first | value }} are needed. {{ end -}}
-            Look at its process and its disk, and at the network and firewall in front of it.
+            quarterdeck attach --alerts has the evidence.
 
       # One missing member of three has an alert of its own.
       - alert: quarterdeckNoSpareMember
@@ -103,7 +103,7 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.subject }} no longer answers a question of the exporter"
-          description: Look at what has changed on the member, and on the way there.
+          description: quarterdeck attach --alerts has the evidence.
 
       - alert: quarterdeckSlowCalls
         expr: |
@@ -121,7 +121,7 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.subject }} responds slowly"
-          description: Look at its processor and memory, and at the network between the exporter and it.
+          description: quarterdeck attach --alerts has the evidence.
 
       - alert: quarterdeckCallsRefused
         expr: quarterdeck_problem{problem="quarterdeckCallsRefused"}
@@ -141,7 +141,7 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.subject }} have no connection"
-          description: The next election may fail. Look at the network, the firewall and the peer certificates.
+          description: The next election may fail. quarterdeck attach --alerts has the evidence.
 
       - alert: quarterdeckMemberRestarts
         expr: quarterdeck_problem{problem="quarterdeckMemberRestarts"}
@@ -159,7 +159,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.subject $labels.cluster $labels.instance }} cannot be reached by the exporter"
-          description: Whether it works is not known. Look at it from a machine that reaches it.
+          description: Whether it works is not known. quarterdeck attach --alerts has the evidence.
 
       - alert: quarterdeckExporterDown
         expr: |
@@ -289,7 +289,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.member $labels.instance }}: a commit takes {{ humanizeDuration $value }} at the 99th percentile"
-          description: Look at its disk, and at how much is written at once.
+          description: quarterdeck attach --alerts has the evidence.
 
       - alert: etcdMemberCommunicationSlow
         expr: |
@@ -308,7 +308,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.cluster $labels.instance $labels.job }}: {{ $value | humanize }} leader changes within 15 minutes"
-          description: Look at the disks, the load and the network of the members.
+          description: quarterdeck attach --alerts has the evidence.
 
       - alert: etcdHighNumberOfFailedProposals
         expr: rate(etcd_server_proposals_failed_total[15m]) > 5 unless on (job, instance) quarterdeck:exported_target
@@ -323,7 +323,7 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.subject }} is far behind the other members"
-          description: Look at its disk and its links.
+          description: quarterdeck attach --alerts has the evidence.
 
   - name: quarterdeck-upkeep
     rules:

@@ -24,7 +24,7 @@ tests:
           - exp_labels: { job: quarterdeck, instance: "x:9379", cluster: main, problem: etcdMembersDown, severity: warning, subject: n3 }
             exp_annotations:
               summary: n3 is down or hangs
-              description: 2 voting members work, 2 are needed. Look at its process and its disk, and at the network and firewall in front of it.
+              description: 2 voting members work, 2 are needed. quarterdeck attach --alerts has the evidence.
       - { alertname: quarterdeckNoSpareMember, eval_time: 55m, exp_alerts: [] }
       - { alertname: quarterdeckMembersUnseen, eval_time: 55m, exp_alerts: [] }
       - { alertname: quarterdeckExporterDown, eval_time: 55m, exp_alerts: [] }
@@ -81,7 +81,7 @@ tests:
           - exp_labels: { job: quarterdeck, instance: "x:9379", severity: warning }
             exp_annotations:
               summary: "x:9379 cannot be reached by the exporter"
-              description: Whether it works is not known. Look at it from a machine that reaches it.
+              description: Whether it works is not known. quarterdeck attach --alerts has the evidence.
 
   - name: causes that change each minute
     interval: 1m
@@ -126,7 +126,7 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "b:2379", severity: warning }
-            exp_annotations: { summary: "b:2379 is down or hangs", description: "Look at its process and its disk, and at the network and firewall in front of it." }
+            exp_annotations: { summary: "b:2379 is down or hangs", description: "quarterdeck attach --alerts has the evidence." }
       - { alertname: etcdInsufficientMembers, eval_time: 35m, exp_alerts: [] }
       - { alertname: quarterdeckNoSpareMember, eval_time: 35m, exp_alerts: [] }
       - alertname: etcdInsufficientMembers
@@ -135,14 +135,14 @@ tests:
           - exp_labels: { job: etcd, severity: critical }
             exp_annotations:
               summary: "etcd: no quorum"
-              description: Too few voting members work together. Writes wait. Start the missing members again, or look at the network and the peer certificates.
+              description: Too few voting members work together. Writes wait. quarterdeck attach --alerts has the evidence.
       - alertname: etcdNoLeader
         eval_time: 45m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "a:2379", severity: critical }
             exp_annotations:
               summary: a:2379 has no leader
-              description: Writes and linearizable reads wait. Look at the network between the members.
+              description: Writes and linearizable reads wait. quarterdeck attach --alerts has the evidence.
       - alertname: quarterdeckBadRelease
         eval_time: 5m
         exp_alerts:
@@ -188,14 +188,14 @@ tests:
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "x:9379", problem: etcdMembersDown, severity: warning, subject: n2 }
-            exp_annotations: { summary: n2 is down or hangs, description: "Look at its process and its disk, and at the network and firewall in front of it." }
+            exp_annotations: { summary: n2 is down or hangs, description: "quarterdeck attach --alerts has the evidence." }
       - alertname: etcdHighNumberOfLeaderChanges
         eval_time: 35m
         exp_alerts:
           - exp_labels: { job: etcd, instance: "x:9379", severity: warning }
             exp_annotations:
               summary: "x:9379: 15 leader changes within 15 minutes"
-              description: Look at the disks, the load and the network of the members.
+              description: quarterdeck attach --alerts has the evidence.
       - alertname: quarterdeckExporterDown
         eval_time: 55m
         exp_alerts:
@@ -230,7 +230,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: { job: q, instance: "x:9379", member: n1, severity: warning }
-            exp_annotations: { summary: "n1: a commit takes 509.4ms at the 99th percentile", description: "Look at its disk, and at how much is written at once." }
+            exp_annotations: { summary: "n1: a commit takes 509.4ms at the 99th percentile", description: "quarterdeck attach --alerts has the evidence." }
       - alertname: etcdAlarm
         eval_time: 1m
         exp_alerts:
