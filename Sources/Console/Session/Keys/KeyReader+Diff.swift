@@ -24,8 +24,12 @@ extension KeyReader {
                 // As on the screen, the changes between two directories are those of a copy.
                 let (old, new) = request.other.isDirectory ? (own, theirs) : (theirs, own)
                 let below = RangeQuery(.prefix(Key(key.bytes + "/".utf8)), limit: 1, keysOnly: true)
-                // A role may have no right to read there.
-                let isFolder: Bool = (try? await source.range(below))?.kvs.isEmpty == false
+                var isFolder: Bool = false
+                do {
+                    isFolder = try await !source.range(below).kvs.isEmpty
+                } catch let error as EtcdError where error.isService(.permissionDenied) {
+                    // The role may read the key, and nothing below it.
+                }
                 return diff.section(of: key, from: old?.value, to: new?.value, isFolder: isFolder)
             }
             commentedCount += Int64(sections.count(where: \.isComment))
