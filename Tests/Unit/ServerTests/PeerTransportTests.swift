@@ -14,6 +14,27 @@ import Testing
 @Suite(.serialized) struct PeerTransportTests {
     private static let own = MemberID(1), peer = MemberID(2)
 
+    private struct LineCollector: LogHandler {
+        let lines = NIOLockedValueBox<[String]>([])
+        var metadata: Logger.Metadata = [:]
+        var logLevel = Logger.Level.info
+
+        subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+            get { metadata[key] }
+            set { metadata[key] = newValue }
+        }
+
+        func log(event: LogEvent) { lines.withLockedValue { $0.append("\(event.message)") } }
+    }
+
+    @Test func aPeerThatDoesNotDialBackIsLogged() async throws {
+        let bed = try await Bed(dialBackTimeout: .milliseconds(1))
+        try await eventually("the warning") {
+            bed.log.lines.withLockedValue { $0.contains { $0.contains("has not dialled this member") } }
+        }
+        try await bed.end()
+    }
+
     /// A transport of member 1 and a port at which member 2 listens or does not.
     private final class Bed {
         let group = MultiThreadedEventLoopGroup.singleton
@@ -22,17 +43,21 @@ import Testing
         /// Bytes from the transport to the peer.
         let sent = NIOLockedValueBox<[UInt8]>([])
         let found = NIOLockedValueBox(0)
+        let log = LineCollector()
         let transport: PeerTransport
         let ownPort: Int
         var listener: (any Channel)?
         private(set) var peerPort = 0
 
-        init(links: any LinkPolicy = OpenLinks(), firstFrameTimeout: TimeAmount = .seconds(10)) async throws {
+        init(links: any LinkPolicy = OpenLinks(), firstFrameTimeout: TimeAmount = .seconds(10),
+             dialBackTimeout: TimeAmount = .hours(1)) async throws {
             let events = self.events
+            let logger = Logger(label: "test") { [log] _ in log }
             let identity = NodeIdentity(cluster: ClusterID(7), member: own, name: "n1", options: ReplicaOptions())
-            transport = PeerTransport(identity: identity, loop: group.next(), links: links, generator: SeededGenerator(seed: 1), metrics: NodeMetrics(), logger: Logger(label: "test"),
+            transport = PeerTransport(identity: identity, loop: group.next(), links: links, generator: SeededGenerator(seed: 1), metrics: NodeMetrics(), logger: logger,
                                       intake: { _, _ in preconditionFailure("no snapshots here") }, post: { new in events.withLockedValue { $0 += new } })
             transport.firstFrameTimeout = firstFrameTimeout
+            transport.dialBackTimeout = dialBackTimeout
             ownPort = try await transport.listen(host: "127.0.0.1", port: 0).get().localAddress!.port!
             try await listen()
             let address = PeerAddress(id: peer, host: "127.0.0.1", port: peerPort)

@@ -40,6 +40,8 @@ final class PeerTransport: @unchecked Sendable {
     static let maxStrangers = 64
     /// Time in which an incoming connection must bring a frame or a whole HTTP request. Set before `listen`.
     var firstFrameTimeout = TimeAmount.seconds(10)
+    /// A peer that accepts this member's connection makes its own within this time. Set before `setPeers`.
+    var dialBackTimeout = TimeAmount.seconds(5)
     /// Tests raise it, so that no timer makes a connection.
     var minRetryDelay = TimeAmount.zero
 
@@ -436,11 +438,12 @@ private final class PeerLink {
             write(PeerFrame.greeting(from: transport.identity, to: address.id, rightsVersion: transport.ownRights()))
             if !waiting.bytes.isEmpty { writeWaiting() }
             sendProbe()
+            expectIncoming(beside: channel)
         case .failure(let error):
             if error is TLSFault || error is NodeError {
                 transport.noteTLS(address, "\(error)")
             } else {
-                report("\(error)")
+                report(PeerLink.isRefusal(error) ? "connection refused" : "\(error)")
             }
             let step = rotation.failed(isRefusal: PeerLink.isRefusal(error))
             guard case .wait(let allRefused) = step else { return connect() }
@@ -450,6 +453,21 @@ private final class PeerLink {
             if wasSeen && incoming == 0 && allRefused { transport.gone(address.id) }
             retryLater()
         }
+    }
+
+    /// A peer sends only on connections that it has dialled, so this member receives nothing without one.
+    private func expectIncoming(beside channel: any Channel) {
+        let this = UncheckedBox((self, transport))
+        let timer = transport.loop.scheduleTask(in: transport.dialBackTimeout) {
+            let (link, transport) = this.value
+            guard link.incoming == 0, !link.isRetired, transport.mayConnect, !transport.isPaused,
+                !transport.links.isCut(from: link.address.id, to: link.sender)
+            else { return }
+            transport.logger.warning(
+                "a peer accepts connections but has not dialled this member: it must reach this member's peer URL",
+                metadata: ["peer": "\(link.address.id)"])
+        }
+        channel.closeFuture.whenComplete { _ in timer.cancel() }
     }
 
     /// Logs a failing URL once, until it works again. A member's only URL is logged when the retries have slowed down,
