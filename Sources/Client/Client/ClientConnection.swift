@@ -118,6 +118,8 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
 
     func limitMessages(of stream: StreamID, toBytes bytes: Int) { session.limitMessages(of: stream, toBytes: bytes) }
 
+    func receivedBytes(of stream: StreamID) -> Int { session.receivedBytes(of: stream) }
+
     func pause(_ stream: StreamID) { session.pause(stream) }
 
     func resume(_ stream: StreamID) {

@@ -102,7 +102,7 @@ public struct ClientConfiguration: Sendable {
     package var acceptsOldState = false
     /// Calls that name an endpoint get connections of their own, so that probes do not queue behind values.
     package var separatesPinnedCalls = false
-    /// A read does not time out while this client's own responses fill the link.
+    /// A read does not time out while its response arrives, or while this client's other responses fill the link.
     package var waitsForFullLink = false
     /// nil: all keys may be read, watched and written.
     package var keyGuard: KeyPrefixGuard?

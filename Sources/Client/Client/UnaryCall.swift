@@ -29,8 +29,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
     /// On `core.clock`. All other times are real.
     private var deadline = NIODeadline.distantFuture
     /// The traffic at the start of the attempt, or at its last extension. nil: the deadline is fixed.
-    private var traffic: (all: InboundTraffic.Mark, ownBytes: Int)?
-    /// The deadline moves in these steps while the link is full, up to the limit.
+    private var traffic: (all: InboundTraffic.Mark, connectionBytes: Int, ownBytes: Int)?
+    /// The deadline moves in these steps while other responses fill the link, up to the limit.
     private static let extensionStep = TimeAmount.seconds(1)
     private static let extensionLimit = TimeSpan.seconds(120)
     private var attempt = 0
@@ -86,14 +86,19 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
 
     /// Returns false unless the response is arriving, or waits behind other responses.
     private func extendDeadline() -> Bool {
-        guard let (all, ownBytes) = traffic, let running,
+        guard let before = traffic, let running else { return false }
+        let (received, own) = (running.connection.receivedBytes, running.connection.receivedBytes(of: running.stream))
+        traffic = (core.traffic.mark, received, own)
+        guard own == before.ownBytes else {
+            // The timeout measures silence, so a response of any size can arrive.
+            deadline = core.clock.now() + .nanoseconds((options.timeout ?? core.configuration.requestTimeout).nanoseconds)
+            return true
+        }
+        // A probe shares its connection only with small streams, which say nothing about its own response.
+        let isBehind = options.endpoint == nil && received - before.connectionBytes >= InboundTraffic.bulkBytes
+        guard isBehind || core.traffic.hasDelayedCall(since: before.all),
             (NIODeadline.now() - began).nanoseconds < Self.extensionLimit.nanoseconds
         else { return false }
-        let received = running.connection.receivedBytes
-        // A probe shares its connection only with small streams, which say nothing about its own response.
-        let isArriving = options.endpoint == nil && received - ownBytes >= InboundTraffic.bulkBytes
-        guard isArriving || core.traffic.hasDelayedCall(since: all) else { return false }
-        traffic = (core.traffic.mark, received)
         deadline = core.clock.now() + Self.extensionStep
         return true
     }
@@ -132,8 +137,10 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         // Before the call is taken back: servers count probes of connections without calls.
         if let running, !method.stays { core.pool.gaveNoAnswer(running.connection, within: NIODeadline.now() - running.since) }
         if endpoint != nil { core.doubtToken(usedToken) }
+        let silent = core.configuration.waitsForFullLink ? running?.connection.endpoint : nil
         abandonAttempt()
-        complete(.failure(EtcdError.deadlineExceeded(last: lastFailure?.description)))
+        let last = lastFailure?.description ?? silent.map { "\($0.text) did not respond" }
+        complete(.failure(EtcdError.deadlineExceeded(last: last)))
     }
 
     private func abandonAttempt() {
@@ -228,8 +235,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         var left: TimeSpan? = deadline == .distantFuture ? nil : TimeSpan(nanoseconds: rest.nanoseconds)
         if let left, left.nanoseconds <= 0 { return timeUp() }
         if core.configuration.waitsForFullLink, method.isRepeatable {
-            traffic = (core.traffic.mark, connection.receivedBytes)
-            left = left.map { max($0, Self.extensionLimit) }
+            traffic = (core.traffic.mark, connection.receivedBytes, 0)
+            left = nil
         }
         answer = nil
         guard let stream = connection.start(ClientCore.path(method), metadata: metadata, timeout: left, stays: method.stays, receiver: self) else {

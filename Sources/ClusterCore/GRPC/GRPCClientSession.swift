@@ -130,6 +130,8 @@ public final class GRPCClientSession: HTTP2Session {
     /// Lowers `maxReceiveMessageBytes` for one call.
     package func limitMessages(of stream: StreamID, toBytes bytes: Int) { calls[stream]?.maxMessageBytes = bytes }
 
+    package func receivedBytes(of stream: StreamID) -> Int { calls[stream]?.receivedBytes ?? 0 }
+
     /// Gives the window back again, with what piled up meanwhile.
     public func resume(_ stream: StreamID) {
         guard let call = calls[stream], call.isPaused else { return }
@@ -306,6 +308,7 @@ public final class GRPCClientSession: HTTP2Session {
             consumeStream(stream, bytes.count)
             return
         }
+        call.receivedBytes += bytes.count
         if call.isPaused { call.unconsumed += bytes.count } else { consumeStream(stream, bytes.count) }
         // What is not a gRPC answer (a proxy's error page, say) is not parsed.
         guard call.httpStatus == 200, call.isGRPC else { return }
@@ -386,6 +389,7 @@ private final class ClientCall {
     var message = ""
     var hasTrailers = false
     var headerBytes = 0
+    var receivedBytes = 0
 
     func isOver(in session: GRPCClientSession) -> Bool { !session.isOpen(id) }
 

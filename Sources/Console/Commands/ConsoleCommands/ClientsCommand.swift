@@ -34,7 +34,9 @@ package struct ClientsCommand: ParsableCommand {
         let work = CommandTask(signals: SignalInbox.install())
         let client: EtcdClient
         do {
-            client = try EtcdClient(configuration: reached.options.configurationForMembers())
+            var configuration = try reached.options.configurationForMembers()
+            configuration.waitsForFullLink = true
+            client = try EtcdClient(configuration: configuration)
         } catch {
             throw CommandFailure(description: "\(error)")
         }
@@ -58,15 +60,16 @@ struct ClientSurvey: Sendable {
     static func read(_ client: EtcdClient) async throws -> ClientSurvey {
         var survey = ClientSurvey()
         let members = try await client.members(isLinearizable: false).members.filter { !$0.clientURLs.isEmpty }
+        let given = client.configuration.endpoints
+        let statuses = await given.concurrentMap { try? await client.status(options: CallOptions(endpoint: $0)) }
         var endpoints: [MemberID: Endpoint] = [:]
-        for endpoint in client.configuration.endpoints {
-            let status = try? await client.status(options: CallOptions(timeout: .seconds(1), endpoint: endpoint))
-            if let status { endpoints[status.header.memberID] = endpoint }
-        }
+        for case (let endpoint, let status?) in zip(given, statuses) { endpoints[status.header.memberID] = endpoint }
         var isShared = false
         var failures: [LedgerReader.Failure] = []
         for member in members.sorted(by: { $0.name < $1.name }) {
             survey.names[member.id] = member.name
+            // All nodes of a playground return the same report.
+            if isShared { continue }
             do throws(LedgerReader.Failure) {
                 guard let endpoint = endpoints[member.id] ?? (try? Endpoint(member.clientURLs[0])) else {
                     throw .unreachable("its client URL cannot be used")
@@ -74,7 +77,7 @@ struct ClientSurvey: Sendable {
                 var report = try await LedgerReader(client).report(at: endpoint, LedgerQuery())
                 let offset = Int((Clock.nowMicroseconds() - report.at) / 1_000_000)
                 report.shift(bySeconds: abs(offset) > 2 ? offset : 0)
-                isShared = isShared || report.isShared
+                isShared = report.isShared
                 survey.book.hear(.reports([report]))
             } catch {
                 failures.append(error)

@@ -28,15 +28,23 @@ package struct LedgerReader: Sendable {
     package static let proxyPath = "/quarterdeck/clients/"
 
     private let client: EtcdClient
+    private let timeouts: ProbeTimeouts
 
-    package init(_ client: EtcdClient) { self.client = client }
+    package init(_ client: EtcdClient) {
+        self.client = client
+        timeouts = ProbeTimeouts(longest: client.configuration.requestTimeout)
+    }
 
     /// Whether this is the `user-agent` of any console.
     package static func isConsole(_ userAgent: String) -> Bool { userAgent.hasPrefix(consolePrefix) }
 
     /// The times of the report are those of the member's clock.
     package func report(at endpoint: Endpoint, _ query: LedgerQuery) async throws(Failure) -> LedgerReport {
-        let json = try await fetch(endpoint, [UInt8]((try? JSONEncoder().encode(query)) ?? Data()))
+        // A hung member must not hold up the updates of the others. The first report is much larger than those.
+        let timeout = query.life.isEmpty ? timeouts.longest : timeouts.timeout(at: endpoint, atLeast: .seconds(1))
+        let start = Clock.monotonicNanoseconds()
+        defer { timeouts.record(nanoseconds: Clock.monotonicNanoseconds() - start, at: endpoint) }
+        let json = try await fetch(endpoint, [UInt8]((try? JSONEncoder().encode(query)) ?? Data()), timeout)
         guard var report = try? JSONDecoder().decode(LedgerReport.self, from: Data(json)) else {
             throw .unreachable("its ledger of clients has a form that this version cannot read")
         }
@@ -46,11 +54,11 @@ package struct LedgerReader: Sendable {
         return report
     }
 
-    private func fetch(_ endpoint: Endpoint, _ query: [UInt8]) async throws(Failure) -> [UInt8] {
+    private func fetch(_ endpoint: Endpoint, _ query: [UInt8], _ timeout: TimeSpan) async throws(Failure) -> [UInt8] {
         var request = ByteWriter()
         LedgerField.write(query, into: &request)
         do {
-            let options = CallOptions(timeout: .seconds(1), endpoint: endpoint)
+            let options = CallOptions(timeout: timeout, endpoint: endpoint)
             let answer = try await client.unary(.status, request.bytes, options: options)
             if let report = answer.withUnsafeBytes(LedgerField.read) { return report }
         } catch let error as EtcdError where error.isService(.permissionDenied) || error.isService(.userEmpty) {

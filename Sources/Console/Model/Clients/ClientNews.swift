@@ -11,6 +11,8 @@ public enum ClientNews: Hashable, Codable, Sendable {
     case authors([WriteAuthor])
     /// The members have no ledger, or refuse to show it.
     case noLedger(reason: String, isRefused: Bool)
+    /// No member has returned its ledger this time.
+    case unanswered(reason: String)
     case outside(OutsideClients)
 
     /// The form for a recording, which has no values. nil: it is not recorded.
@@ -23,7 +25,7 @@ public enum ClientNews: Hashable, Codable, Sendable {
             }
             return .reports(reports)
         case .lost, .findings, .authors: return self
-        case .noLedger, .outside: return nil
+        case .noLedger, .unanswered, .outside: return nil
         }
     }
 }

@@ -42,6 +42,8 @@ package struct ClientBook: Sendable {
     package var authors: [Revision: WriteAuthor] = [:]
     /// Why there is no ledger. nil: there is one, or it is not known yet.
     package private(set) var absence: (reason: String, isRefused: Bool)?
+    /// Why the first report has not arrived.
+    package private(set) var failure: String?
     package private(set) var outside = OutsideClients()
 
     package init() {}
@@ -71,7 +73,7 @@ package struct ClientBook: Sendable {
         switch news {
         case .reports(let reports):
             for report in reports { add(report) }
-            absence = nil
+            (absence, failure) = (nil, nil)
         case .lost(let life):
             for index in ledgers.indices where ledgers[index].life == life { ledgers[index].isLost = true }
         case .findings(let fresh):
@@ -83,6 +85,7 @@ package struct ClientBook: Sendable {
             for author in fresh { authors[author.revision] = author }
             return
         case .noLedger(let reason, let isRefused): return absence = (reason, isRefused)
+        case .unanswered(let reason): return failure = reason
         case .outside(let facts): return outside = facts
         }
         join()

@@ -131,18 +131,20 @@ final class ClientFeed: Sendable {
         let answers = await ask { [self] member in query(of: state.withLock { $0.lives[member] }) }
         var reports: [LedgerReport] = []
         var absence: LedgerReader.Failure?
+        var failure: String?
         for (member, answer) in answers {
             switch answer {
             case .success(let report):
                 state.withLock { $0.lives[member] = report.life }
                 reports.append(report)
-            case .failure(.unreachable): break
+            case .failure(.unreachable(let reason)): failure = reason
             case .failure(let failure): absence = failure
             }
         }
         guard !Task.isCancelled else { return }
         reportLosses(besides: Set(reports.map(\.life)))
         post(reports.sorted { $0.sequence < $1.sequence })
+        if reports.isEmpty, let failure { mailbox.post(.clients(.unanswered(reason: failure))) }
         guard reports.isEmpty, let absence else { return }
         state.withLock { $0.absence = absence }
         mailbox.post(.clients(.noLedger(reason: absence.text, isRefused: absence == .refused)))

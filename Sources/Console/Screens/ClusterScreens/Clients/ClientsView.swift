@@ -103,7 +103,8 @@ extension ClientsScreen {
         if clients.lostCount > 0 {
             right.append(Span(" · old counts of \(Format.plural(Int64(clients.lostCount), "lost ledger"))", .warn))
         }
-        let empty = state.list.isFiltered ? "No program matches the filter." : replay == nil ? "reading…" : ""
+        let waiting = clients.failure.map { "The client statistics cannot be read: \($0)" } ?? "reading…"
+        let empty = state.list.isFiltered ? "No program matches the filter." : replay == nil ? waiting : ""
         let table = Table(rows, columns(for: rows, in: rect), empty: [[Span(empty, .dim)]])
         drawList(&canvas, rect, .programs, title: [Span("Clients", .title, .bold)], right: right, table)
     }
