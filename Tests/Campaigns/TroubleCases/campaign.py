@@ -8,12 +8,14 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from dataclasses import replace
 from pathlib import Path
 
 from harness.waiting import sleep_until
 
 from . import sandbox
 from .cases import Case
+from .nodes import ssh
 from .programs import Programs
 from .result import Result
 
@@ -28,6 +30,8 @@ MAX_ATTEMPTS = 3
 
 def run_cases(cases: list[Case], programs: Programs, jobs: int, keep: Path | None) -> Iterator[Result]:
     """Yields the results as they come. Cases that are running end with this process."""
+    if not programs.openssh and any(case.node_layout != "none" for case in cases):
+        programs = replace(programs, openssh=ssh.find_server())
     for attempt in range(1, MAX_ATTEMPTS + 1):
         postponed = []
         for result in run_round(cases, programs, jobs, keep):

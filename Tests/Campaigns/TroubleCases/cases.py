@@ -34,6 +34,9 @@ INCIDENT_PERCENT = 25
 SSH_PERCENT = 75
 # Separates the numbers of `add_arrival` from the others.
 ARRIVAL_STREAM = 118 << 32
+# From this seed on, the seeds take these incidents of etcd in turn. Lower seeds keep their cases for recorded tests.
+FIRST_ON_CALL_SEED = 10001
+ON_CALL_INCIDENTS = ["leak", "failed-join", "foreign-ca", "repaired"]
 
 
 @dataclass(frozen=True)
@@ -54,7 +57,7 @@ class Case:
     chain: bool = False
     # The nodes that the operator names with ssh://, in place of endpoints.
     nodes: list[int] = field(default_factory=list)
-    # How the nodes run etcd: "kubeadm" or "unit". With "none", members have only a network of their own.
+    # How the nodes run etcd: "kubeadm" or "unit". With "none", the operator gives endpoints; see `node_layout`.
     layout: str = "none"
 
     @property
@@ -66,6 +69,17 @@ class Case:
 
     def members_with(self, *kinds: str) -> set[int]:
         return {fault["member"] for fault in self.faults_of(*kinds)}
+
+    @property
+    def node_layout(self) -> str:
+        """Advice may name any node, so etcd always has nodes. Our engine has only a network for each member."""
+        return "kubeadm" if self.engine == "etcd" and self.layout == "none" else self.layout
+
+    @property
+    def named(self) -> list[int]:
+        """The members whose nodes or own addresses the operator gives."""
+        joined = [member for member in range(self.size) if member not in self.members_with("failed-join")]
+        return self.nodes or {"all": joined, "one": [0], "balancer": []}[self.endpoints]
 
     @property
     def cluster_is_intact(self) -> bool:
@@ -96,6 +110,8 @@ class Random:
 
 
 def generate(seed: int) -> Case:
+    if seed >= FIRST_ON_CALL_SEED:
+        return generate_on_call(seed)
     random = Random(seed)
     case = Case(
         seed=seed,
@@ -117,6 +133,37 @@ def generate(seed: int) -> Case:
         if all(are_compatible(fault, other, case.engine) for other in case.faults):
             case.faults.append(fault)
     return add_arrival(add_access(case, Random(~seed)), Random(ARRIVAL_STREAM + seed))
+
+
+def generate_on_call(seed: int) -> Case:
+    random = Random(seed)
+    kind = ON_CALL_INCIDENTS[(seed - FIRST_ON_CALL_SEED) % len(ON_CALL_INCIDENTS)]
+    voters = random.pick([2, 4] if kind == "failed-join" else [3, 3, 3, 5])
+    faults = draw_on_call_faults(kind, voters, random)
+    layout = random.pick(["kubeadm", "kubeadm", "unit"])
+    case = Case(seed, "etcd", voters, 0, True, random.chance(50), "all", faults, layout=layout)
+    # The node of a member that was never started does not have settings of etcd.
+    nodes = case.named if faults[0].get("how") == "never-started" else list(range(voters))
+    arrival = random.pick(["all nodes", "all nodes", "one node", "all endpoints", "one endpoint"])
+    if arrival == "all nodes":
+        return replace(case, nodes=nodes)
+    if arrival == "one node":
+        troubled = faults[0]["member"]
+        prefers_troubled = kind != "failed-join" and random.chance(50)
+        return replace(case, nodes=[troubled if prefers_troubled else random.pick(case.named)])
+    return replace(case, endpoints="all" if arrival == "all endpoints" else "one")
+
+
+def draw_on_call_faults(kind: str, voters: int, random: Random) -> list[Fault]:
+    if kind == "failed-join":
+        # The last voter is the new one. Three founders keep their quorum until one of them dies.
+        join = {"kind": kind, "member": voters - 1, "how": random.pick(["never-started", "certificate"])}
+        return [join, {"kind": "down", "member": random.below(voters - 1)}] if voters > 2 else [join]
+    member = random.below(voters)
+    if kind == "repaired":
+        repair = {"kind": kind, "member": member, "how": random.pick(["meta", "pages"])}
+        return [repair, {"kind": random.pick(["hang", "down"]), "member": member}]
+    return [{"kind": kind, "member": member}]
 
 
 def add_access(case: Case, random: Random) -> Case:

@@ -112,6 +112,10 @@ class Client:
     def delete(self, key: str, seconds: float = 3, verify: bool = False) -> bool:
         return bool(self.call("KV/DeleteRange", [encode({1: key.encode()})], seconds, verify))
 
+    def compact(self, revision: int) -> bool:
+        """Returns when this member has finished the compaction."""
+        return bool(self.call("KV/Compact", [encode({1: revision, 2: True})]))
+
     def has(self, key: str) -> bool:
         """Reads from the member's own copy, which learners allow too."""
         responses = self.call("KV/Range", [encode({1: key.encode(), 7: True})], 3)

@@ -22,6 +22,7 @@ class Cluster:
         self.case = case
         self.members = [member_type(number, case, programs) for number in range(case.size)]
         self.voters = self.members[:case.voters]
+        self.founders = [voter for voter in self.voters if voter.number not in case.members_with("failed-join")]
         self.closing = threading.Event()
         self.threads: list[threading.Thread] = []
         # The Unix time when all faults were in effect.
@@ -36,12 +37,12 @@ class Cluster:
                 certificates.issue_for_member(member.number, "peer", intermediate_seconds=intermediate)
         differing = self.case.faults_of("old-data", "other-data")
         snapshots = self.take_snapshots() if differing else {}
-        for member in self.voters:
-            member.founders = self.voters
+        for member in self.founders:
+            member.founders = self.founders
             if differing:
                 kinds = [fault["kind"] for fault in differing if fault["member"] == member.number]
                 member.restore(snapshots[kinds[0] if kinds else "current"])
-        for member in self.voters:
+        for member in self.founders:
             member.start()
         require(self.move_leader, "m0 to lead")
         if differing:
@@ -67,9 +68,9 @@ class Cluster:
             member.client.token = client.token
 
     def present(self, members: list[Member]) -> list[Member]:
-        """Leaves out the members that have stopped themselves because the data differ."""
+        """Leaves out the members that never join, or have stopped themselves because the data differ."""
         if not self.case.faults_of("old-data", "other-data"):
-            return members
+            return [member for member in members if member.number not in self.case.members_with("failed-join")]
         return [member for member in members if member.is_running] or members
 
     @property

@@ -139,6 +139,8 @@ def crash_loop(cluster: Cluster, fault: Fault) -> None:
 FAULTS: dict[str, Callable[[Cluster, Fault], None]] = {
     "lag": lag,
     "full": full,
+    "failed-join": incidents.failed_join,
+    "repaired": incidents.repaired,
     "no-commit": no_commit,
     "new-cluster": new_cluster,
     "force-new-cluster": force_new_cluster,
@@ -153,6 +155,8 @@ FAULTS: dict[str, Callable[[Cluster, Fault], None]] = {
     "damaged": incidents.damaged,
     "stranger": incidents.stranger,
     "gone": incidents.gone,
+    "leak": incidents.leak,
+    "foreign-ca": incidents.foreign_ca,
 }
 
 

@@ -60,7 +60,7 @@ def judge(cluster: Cluster, observer: Observer) -> Judgement:
     findings = [
         *finding("not up all the time", [member for member in members if member not in up], "service", "restart"),
         *finding("no write through", refusing, "service", "links", "room"),
-        *finding("a client rejects the certificate of", untrusted, "restart", "service"),
+        *finding("no write of a new client that checks certificates through", untrusted, "restart", "service"),
         *finding("a new write does not reach", behind, "service", "links"),
         *finding("repeated elections at", electing, "service", "links"),
         *compare_identities(up),

@@ -20,19 +20,25 @@ from .words import name
 SMALL_QUOTA_BYTES = 3 << 20
 # With the fault "damaged", the initial data must cause a snapshot. Otherwise etcd rebuilds an empty file from its WAL.
 SMALL_SNAPSHOT_COUNT = 20
+# The limit of the member with the fault "leak". etcd accepts 150 fewer connections on each client port.
+OPEN_FILES = 1024
 
 
 class Member(BaseMember):
     def __init__(self, number: int, case: Case, programs: Programs) -> None:
         host = f"{'https' if case.tls else 'http'}://{network.address(number)}"
         urls = (f"{host}:{network.CLIENT_PORT}", f"{host}:{network.PEER_PORT}")
-        command = [*network.on_host(name(number)), *programs.as_user, *programs.server(case.engine)]
+        limit = ["prlimit", f"--nofile={OPEN_FILES}"] if number in case.members_with("leak") else []
+        self.wrapper = [*limit, *programs.as_user]
+        command = [*network.on_host(name(number)), *self.wrapper, *programs.server(case.engine)]
         super().__init__(command, name(number), DATA / name(number), *urls)
         self.number = number
         self.case = case
         self.programs = programs
         self.client = Client(number, case.tls)
         self.started = 0.0
+        # The folder with its certificates and their authority.
+        self.certificates = certificates.DIRECTORY
         # The crash loop and the judge hold this lock while they keep the member down.
         self.control = threading.Lock()
 
@@ -55,9 +61,9 @@ class Member(BaseMember):
             flags += ["--bcrypt-cost=4", "--auth-token-ttl=3600"]
         if self.case.tls:
             for prefix, port in (("--", "client"), ("--peer-", "peer")):
-                flags.append(f"{prefix}cert-file={certificates.path(self.number, port)}")
-                flags.append(f"{prefix}key-file={certificates.KEY}")
-                flags.append(f"{prefix}trusted-ca-file={certificates.AUTHORITY}")
+                flags.append(f"{prefix}cert-file={certificates.path(self.number, port, self.certificates)}")
+                flags.append(f"{prefix}key-file={self.certificates / certificates.KEY.name}")
+                flags.append(f"{prefix}trusted-ca-file={self.certificates / certificates.AUTHORITY.name}")
                 flags.append(f"{prefix}client-cert-auth=true")
         return flags
 

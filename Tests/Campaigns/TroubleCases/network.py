@@ -11,6 +11,9 @@ from .words import name
 
 CLIENT_PORT = 2379
 PEER_PORT = 2380
+METRICS_PORT = 2381
+SSH_PORT = 22
+LOOPBACK = "127.0.0.1"
 ROUTER = "192.0.2.1"
 OPERATOR = "192.0.2.2"
 BALANCER = "192.0.2.3"
@@ -71,7 +74,8 @@ def cut_links(cuts: list[list[int]], level: str, how: str) -> None:
 
 
 def cut_operator(member: int, how: str) -> None:
-    add_rules(f"ip saddr {OPERATOR} ip daddr {address(member)} ip protocol tcp {ACTIONS[how]}")
+    """The firewall lets only ssh pass."""
+    add_rules(f"ip saddr {OPERATOR} ip daddr {address(member)} tcp dport != {SSH_PORT} {ACTIONS[how]}")
 
 
 def unplug(member: int) -> None:

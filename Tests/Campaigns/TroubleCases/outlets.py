@@ -38,19 +38,15 @@ class Crash(Exception):
     """A signal ended an outlet."""
 
 
-def connection_flags(cluster: Cluster) -> list[str]:
+def connection_flags(cluster: Cluster, named: list[int] | None = None) -> list[str]:
+    """`named` replaces the members whose nodes or endpoints the case gives."""
     case = cluster.case
+    named = named or case.named
     if case.nodes:
-        return ["--endpoints", ",".join(f"ssh://{name(node)}" for node in case.nodes)]
-    urls = [member.client_url for member in cluster.members]
-    balancer = urls[0].replace(network.address(0), network.BALANCER)
-    endpoints = {"all": urls, "one": urls[:1], "balancer": [balancer]}[case.endpoints]
-    flags = ["--endpoints", ",".join(endpoints)]
-    if case.tls:
-        flags += ["--cacert", str(certificates.AUTHORITY)]
-        flags += ["--cert", str(certificates.OPERATOR)]
-        flags += ["--key", str(certificates.KEY)]
-    return flags
+        return ["--endpoints", ",".join(f"ssh://{name(node)}" for node in named)]
+    balancer = cluster.members[0].client_url.replace(network.address(0), network.BALANCER)
+    endpoints = [cluster.members[number].client_url for number in named] or [balancer]
+    return ["--endpoints", ",".join(endpoints), *(certificates.OPERATOR_FLAGS if case.tls else [])]
 
 
 class Outlets:

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from .answers import Answer
-from .cases import INCIDENTS, WEIGHTS
+from .cases import INCIDENTS, ON_CALL_INCIDENTS, WEIGHTS
 from .result import Result
 from .words import describe, names
 
@@ -58,7 +58,7 @@ def print_faults(results: list[Result]) -> None:
     """A seed with two kinds of faults counts in both rows."""
     print(f"\n{'fault':20}{'seeds':>6}" + "".join(f"{heading:>12}" for heading, _, _ in FIGURES))
     groups = {"none": [result for result in results if not result.case.faults]}
-    for kind in [*WEIGHTS, "no-commit", *INCIDENTS, "power-loss"]:
+    for kind in [*WEIGHTS, "no-commit", *INCIDENTS, *ON_CALL_INCIDENTS, "power-loss"]:
         groups[kind] = [result for result in results if result.case.faults_of(kind)]
     groups["(through ssh)"] = [result for result in results if result.case.nodes]
     for kind, group in groups.items():

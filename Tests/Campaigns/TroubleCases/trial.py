@@ -48,9 +48,9 @@ class Trial:
             certificates.create_authority()
         if case.endpoints == "balancer":
             start_balancer(case)
-        if case.nodes:
+        if case.node_layout != "none":
             ssh.prepare(case.size, programs)
-        self.cluster = Cluster(case, programs, LAYOUTS[case.layout])
+        self.cluster = Cluster(case, programs, LAYOUTS[case.node_layout])
 
     def run(self) -> Result:
         members = self.cluster.members

@@ -17,6 +17,8 @@ MEMBER_FAULTS = {
     "force-new-cluster": "forced a new cluster",
     "stranger": "was replaced and has another cluster ID",
     "gone": "is gone with its machine",
+    "leak": "accepts no more connections",
+    "foreign-ca": "has all its certificates from another CA",
 }
 
 # The wording of the outlets. The patterns are loose, so that a new phrase for the same statement is still checked.
@@ -85,6 +87,10 @@ def describe_fault(fault: Fault) -> str:
         return f"{member} is cut off from its peers ({fault['how']})"
     if kind == "damaged":
         return f"{member} panics with a damaged db file ({fault['how']})"
+    if kind == "repaired":
+        return f"{member} once panicked with a damaged db file ({fault['how']}), and was repaired"
+    if kind == "failed-join":
+        return f"{member} was added as a voter and has not joined ({fault['how']})"
     if kind == "crash-loop":
         return f"{member} crashes every {fault['period_seconds']} s"
     if kind == "unreachable":

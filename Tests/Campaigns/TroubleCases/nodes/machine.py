@@ -21,7 +21,6 @@ from . import ssh
 
 PYTHON = [sys.executable, "-I", "-S"]
 CLONE_NEWPID = 0x20000000
-SSH_PORT = 22
 # journald must leave the kernel's messages and audit settings to the real machine.
 JOURNAL_SETTINGS = "[Journal]\nStorage=persistent\nReadKMsg=no\nAudit=\nRateLimitBurst=0\nForwardToWall=no\n"
 
@@ -86,7 +85,7 @@ class Machine:
 
     def accepts_ssh(self) -> bool:
         with socket.socket() as probe:
-            return probe.connect_ex((network.address(self.number), SSH_PORT)) == 0
+            return probe.connect_ex((network.address(self.number), network.SSH_PORT)) == 0
 
     def write(self, path: str, text: str) -> None:
         file = Path(f"/proc/{self.init.pid}/root{path}")

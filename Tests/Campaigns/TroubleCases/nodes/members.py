@@ -7,7 +7,7 @@ import threading
 from datetime import UTC, datetime
 from pathlib import Path
 
-from .. import certificates
+from .. import certificates, network
 from ..cases import Case
 from ..member import Member
 from ..programs import Programs
@@ -18,19 +18,28 @@ from .machine import PYTHON, Machine
 KEPT_CONTAINERS = 2
 
 
-class PodMember(Member):
+class NodeMember(Member):
+    """Also listens on the loopback address, for clients and for metrics, as kubeadm sets it up."""
+
+    def __init__(self, number: int, case: Case, programs: Programs, has_journal: bool) -> None:
+        super().__init__(number, case, programs)
+        self.machine = Machine(number, programs, has_journal)
+        self.listen_client_urls.insert(0, self.client_url.replace(network.address(number), network.LOOPBACK))
+        self.flags.append(f"--listen-metrics-urls=http://{network.LOOPBACK}:{network.METRICS_PORT}")
+
+
+class PodMember(NodeMember):
     """Has a static pod's manifest, and a log file of kubelet for each start."""
 
     def __init__(self, number: int, case: Case, programs: Programs) -> None:
-        super().__init__(number, case, programs)
-        self.machine = Machine(number, programs, has_journal=False)
+        super().__init__(number, case, programs, has_journal=False)
         self.pod_logs = self.machine.logs / f"pods/kube-system_etcd-{self.name}_x/etcd"
         self.pod_logs.mkdir(parents=True)
         self.starts = 0
 
     def launch(self, flags: list[str]) -> subprocess.Popen[bytes]:
         self.machine.write("/etc/kubernetes/manifests/etcd.yaml", manifest(flags))
-        process = self.machine.spawn([*self.programs.as_user, self.programs.etcd, *flags], subprocess.PIPE)
+        process = self.machine.spawn([*self.wrapper, self.programs.etcd, *flags], subprocess.PIPE)
         (self.pod_logs / f"{self.starts - KEPT_CONTAINERS}.log").unlink(missing_ok=True)
         threading.Thread(target=self.copy_log, args=(process, self.starts), daemon=True).start()
         self.starts += 1
@@ -47,23 +56,23 @@ class PodMember(Member):
                 whole_log.write(line)
 
 
-class UnitMember(Member):
+class UnitMember(NodeMember):
     """Has its settings in an environment file, and its log in the journal."""
 
     def __init__(self, number: int, case: Case, programs: Programs) -> None:
-        super().__init__(number, case, programs)
-        self.machine = Machine(number, programs, has_journal=True)
+        super().__init__(number, case, programs, has_journal=True)
         self.supervisor: threading.Thread | None = None
         # The next SIGKILL counts as one of the OOM killer.
         self.is_out_of_memory = False
 
     def launch(self, flags: list[str]) -> subprocess.Popen[bytes]:
         variables = [variable(flag) for flag in flags]
-        for_etcdctl = [f"ETCDCTL_CERT={certificates.OPERATOR}", f"ETCDCTL_KEY={certificates.KEY}"]
+        pair = {"CERT": certificates.OPERATOR, "KEY": certificates.KEY}
+        for_etcdctl = [f"ETCDCTL_{part}={self.certificates / file.name}" for part, file in pair.items()]
         self.machine.write("/etc/etcd.env", "\n".join([*variables, *for_etcdctl, ""]))
         self.machine.log_as_systemd("Starting etcd.service - etcd...")
         service = [*PYTHON, str(Path(__file__).with_name("service.py"))]
-        command = [*service, *self.programs.as_user, "env", *variables, *for_etcdctl, self.programs.etcd]
+        command = [*service, *self.wrapper, "env", *variables, *for_etcdctl, self.programs.etcd]
         process = self.machine.spawn(command, subprocess.DEVNULL)
         self.supervisor = threading.Thread(target=self.log_end, args=(process,), daemon=True)
         self.supervisor.start()
