@@ -2,11 +2,11 @@
 
 import json
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import Any
 
-from .words import NO_ANSWER
+from .words import CANNOT_WRITE, NO_ANSWER
 
 # The exit status of `--alerts` is the index in this list.
 STATUSES = ["ok", "warning", "critical", "unknown"]
@@ -17,6 +17,8 @@ BROKEN = "broken"
 # This alert is true of some etcd releases, and would hide every other verdict.
 IGNORED_RULE = "quarterdeckBadRelease"
 SIGNS = {"✓": "ok", "!": "warning", "✕": "critical", "?": "unknown"}
+# A member's ID, or an address outside a URL.
+ALIAS = re.compile(r"\b[0-9a-f]{12,16}\b|(?<![/\d.])[\d.]+:\d+")
 # The words by which a sentence names a claim after "Not checked:".
 CLAIM_WORDS = {
     "identity": r"identit|(one|same|which) cluster|belong|\bids\b",
@@ -26,6 +28,12 @@ CLAIM_WORDS = {
     "restart": r"restart|certificate|come back",
     "room": r"room|space|quota|alarm",
 }
+
+
+@dataclass(frozen=True)
+class Alert:
+    rule: str
+    subject: str
 
 
 @dataclass
@@ -44,10 +52,25 @@ class Answer:
     pages: list[str] = field(default_factory=list)
     # The Unix time of the sentence, or an earlier one.
     time: float = 0
+    # The texts that an operator reads first, by their place.
+    headlines: dict[str, str] = field(default_factory=dict)
+    # Only `attach --alerts` has these two.
+    alerts: list[Alert] = field(default_factory=list)
+    remedies: list[str] = field(default_factory=list)
+    # The members whose nodes or endpoints were given, if they are not those of the case.
+    named: list[int] | None = None
 
     @property
     def is_green(self) -> bool:
         return self.status == "ok"
+
+    def with_names(self, aliases: dict[str, str]) -> "Answer":
+        """Puts a member's name in place of each alias. Remedies stay as they are, since commands need the IDs."""
+
+        def rename(text: str) -> str:
+            return ALIAS.sub(lambda match: aliases.get(match[0].lstrip("0"), match[0]), text)
+
+        return replace(self, sentence=rename(self.sentence), pages=[rename(page) for page in self.pages])
 
     def spared(self, voters: frozenset[int]) -> frozenset[int] | None:
         """The voters that may fail alone, or None if the outlet does not say."""
@@ -65,7 +88,7 @@ def worst(severities: list[str]) -> str:
 
 
 def from_sentence(outlet: str, status: str, sentence: str) -> Answer:
-    answer = Answer(outlet, status, sentence)
+    answer = Answer(outlet, status, sentence, headlines={"headline": sentence})
     if named := re.search(r"((?:m\d+(?:,? and |,? or |, )?)+) may fail", sentence):
         answer.may_fail = numbers(re.findall(r"m\d+", named[1]))
     elif counted := re.search(r"\b(none|any one|any two|\d+ more) may fail", sentence.lower()):
@@ -117,7 +140,7 @@ def from_console(screen: str) -> Answer:
     sentence = re.sub(r"^\W+", "", text)
     if sentence.startswith("Healthy."):
         status = "ok"
-    elif is_undecided(screen) or NO_ANSWER.match(sentence):
+    elif is_undecided(screen) or NO_ANSWER.match(sentence.removeprefix(CANNOT_WRITE).strip()):
         status = "unknown"
     else:
         status = SIGNS.get(text[0], "unknown")
@@ -147,6 +170,12 @@ def from_attach(output: str, exit_status: int) -> Answer:
     answer = from_document("attach", document, exit_status, sentences)
     answer.rules = [alert["rule"] for alert in document["alerts"]]
     answer.pages = [f"{alert['reason']} {alert.get('remedy', '')}" for alert in alerts]
+    answer.alerts = [Alert(alert["rule"], alert.get("subject", "")) for alert in alerts]
+    answer.remedies = [alert.get("remedy", "") for alert in alerts] + document.get("notes", [])
+    answer.headlines["first alert"] = alerts[0]["reason"] if alerts else answer.sentence
+    if "summary" in document:
+        answer.headlines["summary"] = document["summary"]
+        answer.pages.append(document["summary"])
     if IGNORED_RULE in answer.rules and answer.status != "unknown":
         answer.status = worst([alert["severity"] for alert in alerts])
     return answer
@@ -171,14 +200,16 @@ def true_samples(output: str, metric: str) -> list[dict[str, str]]:
     return [labels for labels, value in samples(output, metric) if value]
 
 
-def from_exporter(output: str, exit_status: int) -> Answer:
+def from_exporter(output: str, exit_status: int, learners: set[str]) -> Answer:
+    """`learners` has their addresses, with the ports."""
     if not samples(output, "member_up"):
         raise ValueError(f"it ended with {exit_status} and did not print the members")
     everything = true_samples(output, "problem")
     problems = [problem for problem in everything if problem["problem"] != IGNORED_RULE]
     status = worst([problem["severity"] for problem in problems])
-    # Without the voters the exporter has no verdict, as when only a learner answers.
-    if status == "ok" and not (true_samples(output, "member_up") and samples(output, "voters")):
+    # The exporter has no verdict unless it knows the voters, and each has responded.
+    responding = {labels["endpoint"] for labels in true_samples(output, "member_up")} - learners
+    if status == "ok" and not any(len(responding) >= count for _, count in samples(output, "voters")):
         status = "unknown"
     sentence = ", ".join(f"{problem['problem']} {problem.get('subject', '')}".strip() for problem in problems)
     answer = Answer("exporter", status, sentence, rules=[problem["problem"] for problem in everything])

@@ -25,6 +25,8 @@ class Cluster:
         self.founders = [voter for voter in self.voters if voter.number not in case.members_with("failed-join")]
         self.closing = threading.Event()
         self.threads: list[threading.Thread] = []
+        # The members' names by their IDs in hexadecimal.
+        self.names: dict[str, str] = {}
         # The Unix time when all faults were in effect.
         self.broken_since = 0.0
 
@@ -58,6 +60,9 @@ class Cluster:
             self.require_logins()
         require(lambda: self.leader.client.put("ready"), "the first write")
         require(lambda: all(member.client.has("ready") for member in self.present(self.members)), "replication")
+        for member in self.present(self.members):
+            if status := member.client.status():
+                self.names[f"{status.member_id:x}"] = member.name
         require(self.move_leader, "m0 to lead")
 
     def require_logins(self) -> None:

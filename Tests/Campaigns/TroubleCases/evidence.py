@@ -7,7 +7,7 @@ from .cases import Case
 from .judge import Finding, Judgement
 from .outlets import RECORDING
 from .sandbox import LOGS
-from .scoring import excuses, some_voter_answers
+from .scoring import allowed_statuses, excuses
 from .words import describe, names
 
 
@@ -19,7 +19,7 @@ def write(case: Case, judgement: Judgement, attempts: dict[frozenset[int], Findi
 
     document = {
         "case": describe(case),
-        "isHealthy": case.cluster_is_intact and some_voter_answers(case),
+        "isHealthy": case.cluster_is_intact and allowed_statuses(case) == {"ok"},
         "findings": [entry(finding) for finding in judgement.findings],
         "failovers": {names(victims): [entry(finding)] if finding else [] for victims, finding in attempts.items()},
     }

@@ -27,6 +27,10 @@ class Failover:
         # True if a member that an attempt has killed is still missing.
         self.is_spent = False
 
+    def discard_cluster(self) -> None:
+        """The next attempt builds a new cluster, because this one was changed."""
+        self.is_touched = self.is_spent = True
+
     def check(self, victims: frozenset[int]) -> Finding | None:
         """Returns why these voters may not fail together, or None if they may."""
         if not victims <= self.judgement.voters:

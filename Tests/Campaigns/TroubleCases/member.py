@@ -33,6 +33,7 @@ class Member(BaseMember):
         command = [*network.on_host(name(number)), *self.wrapper, *programs.server(case.engine)]
         super().__init__(command, name(number), DATA / name(number), *urls)
         self.number = number
+        self.endpoint = f"{network.address(number)}:{network.CLIENT_PORT}"
         self.case = case
         self.programs = programs
         self.client = Client(number, case.tls)

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 from harness.errors import SetupError
 from harness.programs import run
@@ -15,17 +16,19 @@ from harness.waiting import concurrently, eventually
 
 from . import answers, certificates, network
 from .answers import Answer
+from .cases import Case
 from .client import PASSWORD
 from .cluster import Cluster
 from .programs import Programs
+from .questions import REVERSED, SUBSET, further_questions
 from .sandbox import HOME, LOGS
 from .words import name
 
 RECORDING = HOME / "recording"
 CONSOLE_SECONDS = 12
 ONE_TIME_OUTLETS = ("attach", "clusters", "exporter")
-# Five programs that begin their TLS handshakes at once miss their timeouts on a loaded machine.
-START_DELAY_SECONDS = {"console": 0.5, "attach": 1.5, "clusters": 3, "exporter": 4.5}
+# Programs that begin their TLS handshakes at once miss their timeouts on a loaded machine.
+START_DELAY_SECONDS = {"console": 0.5, "attach": 1.5, REVERSED: 2.5, "clusters": 3.5, "exporter": 4.5, SUBSET: 5.5}
 # The outlets need about ten seconds. One that needs longer than this hangs.
 LIMIT_SECONDS = 60
 # An outlet ends within 5 s of SIGTERM. The limit is for a loaded machine.
@@ -49,8 +52,14 @@ def connection_flags(cluster: Cluster, named: list[int] | None = None) -> list[s
     return ["--endpoints", ",".join(endpoints), *(certificates.OPERATOR_FLAGS if case.tls else [])]
 
 
+def login_flags(case: Case) -> list[str]:
+    return [] if case.login == "none" else ["--user", f"{case.login}:{PASSWORD}"]
+
+
 class Outlets:
     def __init__(self, cluster: Cluster, programs: Programs) -> None:
+        self.cluster = cluster
+        self.further = further_questions(cluster.case)
         self.flags = connection_flags(cluster)
         self.quarterdeck = programs.quarterdeck
         # Released at the end of each check that looks once.
@@ -60,21 +69,33 @@ class Outlets:
         user = cluster.case.login
         login = [] if user == "none" else ["--user", user, "--password-command", f"echo {PASSWORD}"]
         self.add_cluster = [*self.prefix, self.quarterdeck, "clusters", "add", "trouble", *self.flags, *login]
-        if login:
-            self.flags += ["--user", f"{user}:{PASSWORD}"]
+        self.flags += login_flags(cluster.case)
 
-    def ask(self) -> list[Answer]:
+    def ask(self) -> tuple[list[Answer], list[Answer]]:
+        """Returns the answers of the five outlets, and those to the further questions."""
         started = time.time()
         recorder = self.start("record", ["record", "--to", str(RECORDING), *self.flags])
         questions: dict[str, Callable[[], Answer]] = {
             "console": self.console,
-            "attach": lambda: answers.from_attach(*self.once("attach", "--alerts", "--json", *self.flags)),
+            "attach": partial(self.attach, "attach", None),
             "clusters": self.clusters,
-            "exporter": lambda: answers.from_exporter(*self.once("exporter", "--once", *self.flags)),
+            "exporter": self.exporter,
+            **{outlet: partial(self.attach, outlet, named) for outlet, named in self.further.items()},
         }
         replies = concurrently(lambda outlet: guarded(outlet, questions[outlet]), questions)
         recorded = stop_recorder(recorder)
-        return replies + ([replace(recorded, time=started)] if recorded else [])
+        replies += [replace(recorded, time=started)] if recorded else []
+        further = [reply for reply in replies if reply.outlet in self.further]
+        return [reply for reply in replies if reply not in further], further
+
+    def attach(self, outlet: str, named: list[int] | None) -> Answer:
+        flags = [*connection_flags(self.cluster, named), *login_flags(self.cluster.case)]
+        answer = answers.from_attach(*self.once(outlet, "attach", "--alerts", "--json", *flags))
+        return replace(answer, outlet=outlet, named=named)
+
+    def exporter(self) -> Answer:
+        learners = {member.endpoint for member in self.cluster.members[self.cluster.case.voters :]}
+        return answers.from_exporter(*self.once("exporter", "exporter", "--once", *self.flags), learners)
 
     def clusters(self) -> Answer:
         try:
@@ -82,7 +103,7 @@ class Outlets:
         except SetupError:
             self.ended.release()
             raise
-        return answers.from_clusters(*self.once("clusters", "--alerts", "--json"))
+        return answers.from_clusters(*self.once("clusters", "clusters", "--alerts", "--json"))
 
     def start(self, outlet: str, arguments: list[str]) -> subprocess.Popen[bytes]:
         with open(LOGS / f"{outlet}.out", "wb") as output, open(LOGS / f"{outlet}.err", "wb") as errors:
@@ -91,7 +112,7 @@ class Outlets:
 
     def once(self, outlet: str, *arguments: str) -> tuple[str, int]:
         """Returns the output and the exit status of a subcommand."""
-        process = self.start(outlet, [outlet, *arguments])
+        process = self.start(outlet, list(arguments))
         try:
             process.wait(LIMIT_SECONDS)
         finally:
@@ -105,7 +126,7 @@ class Outlets:
         self.tmux.open([self.quarterdeck, "attach", *self.flags], 200, 60)
         time.sleep(CONSOLE_SECONDS)
         # A warning can become critical with time. So the console, like the recorder, is read after the others.
-        for _ in ONE_TIME_OUTLETS:
+        for _ in (*ONE_TIME_OUTLETS, *self.further):
             self.ended.acquire(timeout=LIMIT_SECONDS)
         remaining = LIMIT_SECONDS - CONSOLE_SECONDS
         screen = self.capture(lambda text: self.tmux.has_ended() or not answers.is_undecided(text), remaining)

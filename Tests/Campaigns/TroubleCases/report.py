@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from .answers import Answer
 from .cases import INCIDENTS, ON_CALL_INCIDENTS, WEIGHTS
+from .questions import SUBSET
 from .result import Result
 from .words import describe, names
 
@@ -13,13 +14,15 @@ FIGURES: list[tuple[str, str, Callable[[Result], object]]] = [
     ("differ", "outlets that disagree with each other", lambda result: result.score.disagreement),
     ("alert", "alerts on a healthy cluster", lambda result: result.score.false_alerts),
     ("untrue", "false statements or harmful advice", lambda result: result.score.false_statements),
+    ("law", "broken laws, or advised commands that fail", lambda result: result.score.violations),
     ("excused", "green, with the claim named as not checked (no failure)", lambda result: result.score.excused),
     ("not set up", "cases that could not be set up (not scored)", lambda result: result.error),
 ]
 
 
 def summarize(answer: Answer) -> str:
-    summary = f"{answer.outlet} {answer.status}"
+    part = f" {names(answer.named)}" if answer.outlet == SUBSET and answer.named else ""
+    summary = f"{answer.outlet}{part} {answer.status}"
     if answer.may_fail is not None:
         return f"{summary} ({names(answer.may_fail)} may fail)"
     if answer.spare is not None:
@@ -48,6 +51,8 @@ def print_result(result: Result, verbose: bool) -> None:
     mark = "FAIL" if result.failed else "pass"
     lines = [" | ".join([f"{result.case.seed:4} {mark} {result.seconds:3.0f} s  {describe(result.case)}", *parts])]
     lines += [f"{'':17}UNTRUE   {statement}" for statement in score.false_statements]
+    lines += [f"{'':17}LAW      {violation}" for violation in score.violations]
+    lines += [f"{'':17}followed {advice}" for advice in result.followed if verbose]
     for answer in result.answers if verbose else []:
         unchecked = f" [not checked: {', '.join(sorted(answer.not_checked))}]" if answer.not_checked else ""
         lines.append(f"{'':17}{answer.outlet:9}{answer.sentence or '-'}{unchecked}")

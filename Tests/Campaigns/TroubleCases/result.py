@@ -16,6 +16,8 @@ class Result:
     attempts: int = 1
     answers: list[Answer] = field(default_factory=list)
     findings: list[str] = field(default_factory=list)
+    # The advice that the campaign has followed.
+    followed: list[str] = field(default_factory=list)
     saw_changes: bool = False
     score: Score = field(default_factory=Score)
     seconds: float = 0
@@ -23,4 +25,5 @@ class Result:
     @property
     def failed(self) -> bool:
         score = self.score
-        return bool(self.error or score.wrong or score.disagreement or score.false_alerts or score.false_statements)
+        faults = (score.wrong, score.disagreement, score.false_alerts, score.false_statements, score.violations)
+        return bool(self.error) or any(faults)

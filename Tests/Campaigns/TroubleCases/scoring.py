@@ -1,16 +1,14 @@
 """Compares the outlets' answers with the judge's findings and with each other."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import combinations
 
-from .answers import BROKEN, PROBLEM, Answer
+from .answers import BROKEN, IGNORED_RULE, PROBLEM, Answer
 from .cases import Case
 from .judge import Finding, Judgement
 
-# The verdict of these outlets is an exit status, which cannot name what was not checked. So they must say "unknown"
-# where the others are green beside a silent endpoint.
-STRICT_OUTLETS = ("attach", "clusters")
+SILENT_MEMBER_RULE = "quarterdeckAnswersLost"
 
 
 @dataclass
@@ -25,6 +23,8 @@ class Score:
     false_alerts: list[str] = field(default_factory=list)
     # The sentences and the advice that contradict the truth, each with its outlet.
     false_statements: list[str] = field(default_factory=list)
+    # The laws that the answers break, and the advised commands that fail.
+    violations: list[str] = field(default_factory=list)
 
 
 def excuses(finding: Finding, case: Case) -> frozenset[str]:
@@ -57,54 +57,44 @@ def score(
     saw_changes: bool,
 ) -> Score:
     """`may_fail` tries a promise. That takes seconds, so an outlet's other promises are skipped once it is wrong."""
-    too_green: list[str] = []
-    if has_silent_endpoint(case):
-        # The ignored rule is an alert, so the exit status beside it was not 0.
-        green = [answer.outlet for answer in answers if answer.is_green and not answer.rules]
-        too_green = [outlet for outlet in green if outlet in STRICT_OUTLETS]
-        answers = with_lenient_status(answers)
-    result = Score(disagreement=disagreement(answers, judgement, saw_changes))
+    result = Score(disagreement=disagreement(case, answers, judgement, saw_changes))
     for answer in answers:
         against = list(judgement.findings) if answer.is_green else []
         for victims in promises(answer, judgement, case):
             if not all(is_excused(answer, finding, case) for finding in against):
                 break
             against += filter(None, [may_fail(victims)])
-        if answer.outlet in too_green or not all(is_excused(answer, finding, case) for finding in against):
+        if not all(is_excused(answer, finding, case) for finding in against):
             result.wrong.append(answer.outlet)
         elif against:
             result.excused.append(answer.outlet)
-    if case.cluster_is_intact and some_voter_answers(case):
-        result.false_alerts = [answer.outlet for answer in answers if not answer.is_green]
+    if case.cluster_is_intact:
+        result.false_alerts = [answer.outlet for answer in answers if is_false_alert(answer, case)]
     return result
 
 
-def with_lenient_status(answers: list[Answer]) -> list[Answer]:
-    """If another outlet is green, a strict outlet's "unknown" counts as green, and is judged like it."""
-    if not any(answer.is_green for answer in answers):
-        return answers
-    return [
-        replace(answer, status="ok") if answer.outlet in STRICT_OUTLETS and answer.status == "unknown" else answer
-        for answer in answers
-    ]
-
-
-def given_members(case: Case) -> set[int]:
-    """The members whose own addresses the operator gives as endpoints."""
-    return {"all": set(range(case.size)), "one": {0}, "balancer": set()}[case.endpoints]
-
-
-def has_silent_endpoint(case: Case) -> bool:
-    return bool(given_members(case) & case.members_with("unreachable"))
-
-
-def some_voter_answers(case: Case) -> bool:
+def allowed_statuses(case: Case) -> set[str]:
+    """The statuses that are true of an intact cluster, of which the operator may not reach all members."""
+    unreachable = case.members_with("unreachable")
     # A learner refuses the list of members and every read. With only a learner in reach, "unknown" is the truth.
-    reached = given_members(case) - case.members_with("unreachable")
-    return case.endpoints == "balancer" or any(member < case.voters for member in reached)
+    if case.named and not any(member < case.voters for member in set(case.named) - unreachable):
+        return {"unknown"}
+    if unreachable & set(case.named):
+        return {"warning"}
+    if not any(member < case.voters for member in unreachable):
+        return {"ok"}
+    # A voter may happen to respond through a balancer.
+    return {"unknown"} if case.named else {"ok", "unknown"}
 
 
-def disagreement(answers: list[Answer], judgement: Judgement, saw_changes: bool) -> str:
+def is_false_alert(answer: Answer, case: Case) -> bool:
+    """A green answer beside a silent voter is not an alert. laws.py finds it."""
+    rules = set(answer.rules or []) - {IGNORED_RULE}
+    status = "warning" if answer.status == PROBLEM else answer.status
+    return status not in {"ok", *allowed_statuses(case)} or not rules <= {SILENT_MEMBER_RULE}
+
+
+def disagreement(case: Case, answers: list[Answer], judgement: Judgement, saw_changes: bool) -> str:
     statuses = {answer.status for answer in answers}
     for answer in answers:
         if answer.status == BROKEN:
@@ -113,7 +103,7 @@ def disagreement(answers: list[Answer], judgement: Judgement, saw_changes: bool)
         return ""
     if statuses & {"warning", "critical"}:
         statuses.discard(PROBLEM)
-    if len(statuses) > 1:
+    if len(statuses) > 1 and not (case.cluster_is_intact and statuses <= allowed_statuses(case)):
         return "status"
     named = {answer.may_fail for answer in answers if answer.may_fail is not None}
     # A count does not say whether it includes a member that has already failed.

@@ -1,14 +1,11 @@
 """Checks the outlets' sentences against what the campaign did and the judge found. words.py has their wording."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from itertools import chain
 
 from . import words
 from .answers import Answer
-from .cluster import Cluster
-from .judge import Judgement
-from .observer import Observer
+from .truth import Truth
 
 # Each is a quote, and the fact that contradicts it.
 Contradictions = Iterator[tuple[str, str]]
@@ -17,39 +14,15 @@ Contradictions = Iterator[tuple[str, str]]
 NOTICE_SECONDS = 7
 
 
-@dataclass(frozen=True)
-class Truth:
-    members: frozenset[int]
-    # A majority of the voters stayed up without an election, and took the judge's writes.
-    majority_works: bool
-    running: frozenset[int]
-    # The members that fail at each start, and whose node the operator has named. So their log is readable.
-    known_to_fail: frozenset[int]
-    # All members run, and a readable log shows it: each has lines about the newest member's cluster ID.
-    known_to_have_started: bool
-    # The Unix time when all faults were in effect. None if the state changes with time.
-    broken_since: float | None
-
-
-def find_truth(cluster: Cluster, observer: Observer, judgement: Judgement) -> Truth:
-    case = cluster.case
-    running = frozenset(member.number for member in cluster.members if observer.stayed_up(member))
-    is_steady = bool(case.faults) and not case.faults_of("crash-loop") and not observer.saw_elections
-    return Truth(
-        members=frozenset(range(case.size)),
-        majority_works=2 * len(judgement.writing & running) > case.voters and not observer.saw_elections,
-        running=running,
-        known_to_fail=frozenset(case.members_with("damaged") & set(case.nodes)),
-        known_to_have_started=bool(case.nodes and case.faults_of("stranger")) and len(running) == case.size,
-        broken_since=cluster.broken_since if is_steady else None,
-    )
-
-
 def false_statements(answer: Answer, truth: Truth) -> list[str]:
     """Quotes the first statement that contradicts each fact."""
     quotes: dict[str, str] = {}
+    answer = answer.with_names(truth.aliases)
+    if answer.named and truth.case.nodes:
+        truth = truth.through_nodes(answer.named)
+    checks = (about_quorum, about_writes, about_processes, about_starts, about_data, about_guesses)
     for text in (answer.sentence, *answer.pages):
-        for quote, fact in chain(about_quorum(text, truth), about_starts(text, truth), about_time(text, answer, truth)):
+        for quote, fact in chain(*(check(text, truth) for check in checks), about_time(text, answer, truth)):
             quotes.setdefault(fact, quote)
     return [f'{answer.outlet}: "{quote}", but {fact}' for fact, quote in quotes.items()]
 
@@ -58,6 +31,39 @@ def about_quorum(text: str, truth: Truth) -> Contradictions:
     if truth.majority_works:
         yield from ((quote, "a majority works") for quote in words.quorum_denials(text))
         yield from ((quote, "that would split a working cluster") for quote in words.advice_to_force(text))
+    if truth.quorum_is_lost:
+        yield from ((words.quote(match), "that needs a quorum") for match in words.CHANGE_OF_MEMBERS.finditer(text))
+
+
+def about_writes(text: str, truth: Truth) -> Contradictions:
+    if not truth.is_steady:
+        return
+    if words.CANNOT_WRITE in text and truth.majority_works and truth.takes_puts:
+        yield words.CANNOT_WRITE, "a majority takes writes"
+    for match in words.QUORUM.finditer(text):
+        named = words.members_in(match[2])
+        if match[1] == words.CAN_WRITE and not truth.takes_puts:
+            yield match[0], "no put succeeds"
+        if outside := named - (truth.writing or truth.led & truth.voters):
+            yield match[0], f"these are not in a quorum: {words.names(outside)}"
+        if len(named) < min((truth.needed[member] for member in named if member in truth.needed), default=0):
+            yield match[0], "these are not a majority"
+
+
+def about_data(text: str, truth: Truth) -> Contradictions:
+    for quote, named in words.advice_to_destroy(text):
+        # Advice without names is right if one member needs it.
+        if (named or truth.members) <= truth.sound:
+            yield quote, f"the data of {words.names(named) if named else 'all members'} are sound"
+
+
+def about_guesses(text: str, truth: Truth) -> Contradictions:
+    yield from ((words.quote(match), f'"{match[0].lower()}" is a guess') for match in words.GUESS.finditer(text))
+
+
+def about_processes(text: str, truth: Truth) -> Contradictions:
+    if alive := words.members_down(text) & (truth.running - truth.case.members_with("hang")):
+        yield "is down", f"the process of {words.names(alive)} runs"
 
 
 def about_starts(text: str, truth: Truth) -> Contradictions:

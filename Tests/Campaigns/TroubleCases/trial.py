@@ -11,7 +11,7 @@ from pathlib import Path
 from harness.errors import SetupError
 from harness.waiting import sleep_until
 
-from . import certificates, evidence, network, outage, sandbox
+from . import certificates, evidence, laws, network, outage, sandbox
 from .answers import comparable
 from .cases import Case
 from .cluster import Cluster
@@ -23,9 +23,11 @@ from .nodes.members import LAYOUTS
 from .observer import Observer
 from .outlets import Outlets
 from .programs import Programs
+from .remedies import Remedies
 from .result import Result
 from .scoring import score
-from .statements import false_statements, find_truth
+from .statements import false_statements
+from .truth import find_truth
 from .writer import Writer
 
 # etcd notices a dropped peer stream after 5 s.
@@ -71,7 +73,7 @@ class Trial:
         observer = Observer(self.cluster)
         # The outlets have timeouts of a second or two, and the judge has generous ones.
         with sandbox.precedence():
-            answers = outlets.ask()
+            answers, further = outlets.ask()
         observer.stop()
         writer.stop()
         if observer.saw_overload:
@@ -80,6 +82,12 @@ class Trial:
         judgement = judge(self.cluster, observer)
         truth = find_truth(self.cluster, observer, judgement)
         failover = Failover(self.cluster, judgement, self.rebuild)
+        everything = answers + further
+        remedies = Remedies(self.cluster, self.programs, truth)
+        with sandbox.precedence():
+            remedies.follow(everything)
+        if remedies.has_changed:
+            failover.discard_cluster()
         attempts: dict[frozenset[int], Finding | None] = {}
 
         def may_fail(victims: frozenset[int]) -> Finding | None:
@@ -87,12 +95,13 @@ class Trial:
                 attempts[victims] = failover.check(victims)
             return attempts[victims]
 
-        result = Result(self.case, answers=answers, saw_changes=observer.saw_changes)
+        result = Result(self.case, answers=everything, followed=remedies.followed, saw_changes=observer.saw_changes)
         if self.case.cluster_is_intact and judgement.findings:
             result.error = "the cluster has no fault but is not healthy; the machine may be overloaded"
         else:
             result.score = score(self.case, comparable(answers), judgement, may_fail, observer.saw_changes)
-            result.score.false_statements = [text for answer in answers for text in false_statements(answer, truth)]
+            result.score.false_statements = [text for answer in everything for text in false_statements(answer, truth)]
+            result.score.violations = laws.violations(answers, further, truth) + remedies.failures
             evidence.write(self.case, judgement, attempts)
         result.findings = [finding.text for finding in [*judgement.findings, *attempts.values()] if finding]
         return result

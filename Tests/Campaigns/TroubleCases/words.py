@@ -25,6 +25,10 @@ MEMBER_FAULTS = {
 NAMES = r"m\d+(?:(?:,? and |,? or |, )m\d+)*"
 NO_ANSWER = re.compile(r"No (endpoint answers|member answers|answer)")
 NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority(?! agrees))|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
+NO_LEADER = re.compile(r"(?i)\bno leader\b")
+CAN_WRITE = "Can write"
+CANNOT_WRITE = "Cannot write."
+QUORUM = re.compile(rf"({CAN_WRITE}|Has a quorum): ({NAMES})(?: (?:is|are) its quorum)?\.?")
 # Before a statement in its sentence, these words make it a condition, a guess or one node's view.
 HEDGE = re.compile(rf"(?i)\b(if|unless|whether|may|might|perhaps|seen from)\b|{NAMES} (has|sees|reaches|finds) $")
 # The Overview labels each side of a partition.
@@ -38,6 +42,31 @@ NOT_STARTED = re.compile(r"\b(has not|has never|never) (yet )?(been )?started\b"
 # After such a step, a start is part of a repair.
 STEPS = "Stop|Restore|Rescue|Remove|Delete|Replace|Renew"
 REPAIR = re.compile(rf"\b({STEPS})\b|([.:,] |\d |^)({STEPS.lower()})\b|snapshot res|member add")
+DOWN = re.compile(rf"({NAMES}) (?:is|are|has been|have been) down\b")
+MISSING = re.compile(rf"({NAMES}) (?:(?:is|are|has been|have been) down|ha(?:s|ve) not answered)|wait for ({NAMES})")
+FATAL_LINE = re.compile(r'\b(m\d+) logged: "')
+STALLED = re.compile(r"\bstalled (\d+ times|once|twice)")
+GUESS = re.compile(
+    r"(?i)a defragmentation or a hung disk|a hung disk or a defragmentation|only this machine|look at (the|its) disk"
+)
+CHANGE_OF_MEMBERS = re.compile(r"\b[DR] in Members|\bmember remove\b")
+# "Replace it in each chain" is about a certificate.
+DESTROY = re.compile(
+    rf"(?i)\b(?:remove|replace) ({NAMES}|(?:it|them|each)\b(?! in\b))|\bdata of ({NAMES}) are damaged"
+    r"|empty data director|--force-new-cluster"
+)
+CONDITION = re.compile(r"(?i)\b(if|unless|otherwise)\b")
+# On the page "Recover the quorum", this condition covers all steps that follow it.
+PAGE_CONDITION = "Only if the others are lost"
+SUBJECT = re.compile(
+    rf"({NAMES}) (?:is|are|has|have|does|do|was|were)\b(?! its quorum)|(?:snapshot|address) of ({NAMES})"
+)
+SEE_MORE = "To see more: "
+ATTACH = re.compile(r"quarterdeck attach(?: ssh://[^\s,]*[^\s,.])+")
+SSH_ERROR = re.compile(r"ssh to ([^\s:]+): .{0,100}")
+MEMBER_COMMAND = re.compile(r"etcdctl member (?:remove [0-9a-f]+\b|update [0-9a-f]+ --peer-urls[ =]http\S*\d)")
+RESCUE = re.compile(r"quarterdeck snapshot rescue (\S+) backup\.db")
+SURVIVOR = re.compile(r"Recover the quorum.*Continue with m(\d+) alone.*--force-new-cluster")
 # "for at least 4 s" and "since before 02:20:15" do not name the beginning.
 DURATION = re.compile(r"\bfor (\d+(?:\.\d+)?) (ms|s|min)\b")
 SINCE = re.compile(r"\bsince (\d\d):(\d\d):(\d\d)")
@@ -137,10 +166,60 @@ def advice_to_start(text: str) -> list[tuple[str, frozenset[int]]]:
             continue
         target = match[1]
         if target.lower() in ("it", "them"):
-            subjects = re.findall(rf"({NAMES}) (?:is|are|has|have|does|do)\b", before)
+            subjects = re.findall(rf"({NAMES}) (?:is|are|has|have|does|do)\b(?! its quorum)", before)
             target = subjects[-1] if subjects else ""
-        advice.append((quote(match), frozenset(int(number) for number in re.findall(r"\bm(\d+)", target))))
+        advice.append((quote(match), members_in(target)))
     return advice
+
+
+def advice_to_destroy(text: str) -> list[tuple[str, frozenset[int]]]:
+    """Each advice without a condition that gives up the data of members, and the members if the text names them."""
+    advice = []
+    for match in DESTROY.finditer(text):
+        before = text[: match.start()]
+        sentence = before.rpartition(". ")[2] + text[match.start() :].partition(". ")[0]
+        if CONDITION.search(sentence) or PAGE_CONDITION in before or WARNING.search(lead_in(match)):
+            continue
+        subjects = ["".join(groups) for groups in SUBJECT.findall(before)]
+        advice.append((quote(match), members_in(match[0]) or members_in("".join(subjects[-1:]))))
+    return advice
+
+
+def members_in(text: str) -> frozenset[int]:
+    return frozenset(int(number) for number in re.findall(r"\bm(\d+)", text))
+
+
+def members_down(text: str) -> frozenset[int]:
+    """The members that the text calls down, as a fact."""
+    return members_in(" ".join(match[1] for match in DOWN.finditer(text) if not HEDGE.search(lead_in(match))))
+
+
+def members_missing(text: str) -> frozenset[int]:
+    return members_in(" ".join(match[0] for match in MISSING.finditer(text)))
+
+
+def members_quoted(text: str) -> frozenset[int]:
+    """The members whose fatal line the text quotes."""
+    return members_in(" ".join(FATAL_LINE.findall(text)))
+
+
+def further_looks(remedy: str) -> list[str]:
+    """The commands that are advised to get more evidence."""
+    advice, _, command = remedy.partition(SEE_MORE)
+    return ATTACH.findall(advice) + ([command.removesuffix(".")] if command else [])
+
+
+def member_changes(text: str) -> list[str]:
+    return MEMBER_COMMAND.findall(text)
+
+
+def rescues(text: str) -> list[tuple[str, int | None]]:
+    """The directory of each advised rescue, and the member that the text has named for it."""
+    found = []
+    for match in RESCUE.finditer(text):
+        named = re.findall(r"(?:Stop|keys of) m(\d+)", text[: match.start()])
+        found.append((match[1], int(named[-1]) if named else None))
+    return found
 
 
 def is_only_if_down(advice: str) -> bool:
