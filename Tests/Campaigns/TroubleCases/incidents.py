@@ -6,13 +6,13 @@ import time
 
 from harness.errors import SetupError
 from harness.grpc import Connection
-from harness.waiting import POLL_SECONDS, require
+from harness.waiting import POLL_SECONDS, SETUP_SECONDS, eventually, require
 
 from . import certificates, network
 from .cases import Fault
 from .cluster import Cluster, save_snapshot
 from .member import OPEN_FILES, Member
-from .sandbox import WORK
+from .sandbox import WORK, precedence
 
 DATABASE = "member/snap/db"
 PAGE_BYTES = 4096
@@ -24,7 +24,7 @@ HANDSHAKE_SECONDS = 2
 # `--alerts` reads the last 400 lines of a log.
 LATER_LINES = 450
 # Each compaction logs at least two lines.
-COMPACTIONS_PER_ROUND = 80
+COMPACTIONS_PER_ROUND = 40
 
 
 def split(cluster: Cluster, fault: Fault) -> None:
@@ -119,7 +119,9 @@ def leak(cluster: Cluster, fault: Fault) -> None:
         for connection in leaked:
             connection.close()
 
-    require(lambda: not connect() and len(leaked) > OPEN_FILES * 0.8, "the port to be full", poll_seconds=0)
+    with precedence():
+        if not eventually(lambda: not connect() and len(leaked) > OPEN_FILES * 0.8, SETUP_SECONDS, poll_seconds=0):
+            raise SetupError(f"the port is not full with {len(leaked)} connections")
     cluster.in_background(keep_leaking)
 
 
@@ -158,7 +160,8 @@ def repaired(cluster: Cluster, fault: Fault) -> None:
             member.client.compact(status.revision)
         return count_log_lines(member) > enough
 
-    require(log_more, f"{member.name} to log {LATER_LINES} lines")
+    with precedence():
+        require(log_more, f"{member.name} to log {LATER_LINES} lines")
 
 
 def count_log_lines(member: Member) -> int:
