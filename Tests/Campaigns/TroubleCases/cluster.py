@@ -22,7 +22,6 @@ class Cluster:
         self.case = case
         self.members = [member_type(number, case, programs) for number in range(case.size)]
         self.voters = self.members[:case.voters]
-        self.founders = [voter for voter in self.voters if voter.number not in case.members_with("failed-join")]
         self.closing = threading.Event()
         self.threads: list[threading.Thread] = []
         # The members' names by their IDs in hexadecimal.
@@ -77,6 +76,10 @@ class Cluster:
         if not self.case.faults_of("old-data", "other-data"):
             return [member for member in members if member.number not in self.case.members_with("failed-join")]
         return [member for member in members if member.is_running] or members
+
+    @property
+    def founders(self) -> list[Member]:
+        return [voter for voter in self.voters if voter.number not in self.case.members_with("failed-join")]
 
     @property
     def leader(self) -> Member:
