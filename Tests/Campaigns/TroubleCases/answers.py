@@ -50,6 +50,8 @@ class Answer:
     rules: list[str] | None = None
     # Further text with explanations and advice.
     pages: list[str] = field(default_factory=list)
+    # The text of the console's Overview. The rows of its panels are interleaved.
+    overview: str = ""
     # The Unix time of the sentence, or an earlier one.
     time: float = 0
     # The texts that an operator reads first, by their place.
@@ -70,7 +72,8 @@ class Answer:
         def rename(text: str) -> str:
             return ALIAS.sub(lambda match: aliases.get(match[0].lstrip("0"), match[0]), text)
 
-        return replace(self, sentence=rename(self.sentence), pages=[rename(page) for page in self.pages])
+        pages = [rename(page) for page in self.pages]
+        return replace(self, sentence=rename(self.sentence), overview=rename(self.overview), pages=pages)
 
     def spared(self, voters: frozenset[int]) -> frozenset[int] | None:
         """The voters that may fail alone, or None if the outlet does not say."""

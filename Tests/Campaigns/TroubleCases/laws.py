@@ -83,6 +83,6 @@ def about_quorum(answer: Answer, truth: Truth) -> Iterator[str]:
         if not (words.NO_QUORUM.search(text) or (not sees_all and words.NO_LEADER.search(text))):
             yield f'the quorum is lost, but the {place} is "{text}"'
     slow = sorted(SPEED_RULES & set(answer.rules or []))
-    slow += [words.quote(match) for page in answer.pages if (match := words.STALLED.search(page))]
+    slow += [words.quote(match) for page in (answer.overview, *answer.pages) if (match := words.STALLED.search(page))]
     if slow:
         yield f"the quorum is lost, and an alert about speed does not wait: {slow[0]}"

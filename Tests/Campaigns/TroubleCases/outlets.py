@@ -134,22 +134,23 @@ class Outlets:
         (LOGS / "console.out").write_text(screen)
         if self.tmux.has_ended():
             return Answer("console", answers.BROKEN, f"It ended by itself: {' '.join(screen.split())[:300]}")
-        answer = replace(answers.from_console(screen), time=seen, pages=self.pages(screen))
+        answer = replace(answers.from_console(screen), time=seen, overview=answers.page_text(screen))
+        answer.pages = self.pages()
         os.kill(self.tmux.pid, signal.SIGTERM)
         if not eventually(self.tmux.has_ended, STOP_SECONDS):
-            return replace(outlived_term("console"), time=seen, pages=answer.pages)
+            return replace(outlived_term("console"), time=seen, overview=answer.overview, pages=answer.pages)
         return answer
 
-    def pages(self, overview: str) -> list[str]:
-        """Returns the text of the Overview, of Members, and of the page that Enter opens for the first problem."""
+    def pages(self) -> list[str]:
+        """Returns the text of Members, and of the page that Enter opens for the first problem."""
         self.tmux.press("6")
-        screens = [overview, self.capture(answers.shows_members, STOP_SECONDS)]
-        if not answers.shows_members(screens[1]):
+        screens = [self.capture(answers.shows_members, STOP_SECONDS)]
+        if not answers.shows_members(screens[0]):
             raise ValueError("the key 6 did not open Members")
-        if answers.offers_step(screens[1]):
+        if answers.offers_step(screens[0]):
             self.tmux.press("Enter")
             screens.append(self.capture(answers.has_page, PAGE_SECONDS))
-        (LOGS / "console-pages.out").write_text("".join(screens[1:]))
+        (LOGS / "console-pages.out").write_text("".join(screens))
         return [answers.page_text(screen) for screen in screens]
 
     def capture(self, is_ready: Callable[[str], bool], seconds: float) -> str:

@@ -116,7 +116,8 @@ class Remedies:
 
     def change_members(self, advice: str) -> None:
         case = self.cluster.case
-        working = self.truth.writing - self.truth.silent
+        # A member that has founded its own cluster does not know the others.
+        working = self.truth.writing - self.truth.silent - case.members_with("new-cluster")
         voters = working & set(case.named) or working or self.truth.voters
         flags = ["--endpoints", ",".join(self.cluster.members[voter].client_url for voter in sorted(voters))]
         flags += certificates.OPERATOR_FLAGS if case.tls else []

@@ -20,9 +20,11 @@ def false_statements(answer: Answer, truth: Truth) -> list[str]:
     answer = answer.with_names(truth.aliases)
     if answer.named and truth.case.nodes:
         truth = truth.through_nodes(answer.named)
-    checks = (about_quorum, about_writes, about_processes, about_starts, about_data, about_guesses)
-    for text in (answer.sentence, *answer.pages):
-        for quote, fact in chain(*(check(text, truth) for check in checks), about_time(text, answer, truth)):
+    checks = (about_quorum, about_writes, about_processes, about_starts, about_guesses)
+    for text in (answer.sentence, answer.overview, *answer.pages):
+        # In the Overview, another panel may come between "it" and its member. Members has the same advice.
+        data = () if text == answer.overview else about_data(text, truth)
+        for quote, fact in chain(*(check(text, truth) for check in checks), data, about_time(text, answer, truth)):
             quotes.setdefault(fact, quote)
     return [f'{answer.outlet}: "{quote}", but {fact}' for fact, quote in quotes.items()]
 
