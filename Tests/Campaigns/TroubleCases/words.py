@@ -67,8 +67,8 @@ SSH_ERROR = re.compile(r"ssh to ([^\s:]+): .{0,100}")
 MEMBER_COMMAND = re.compile(r"etcdctl member (?:remove [0-9a-f]+\b|update [0-9a-f]+ --peer-urls[ =]http\S*\d)")
 RESCUE = re.compile(r"quarterdeck snapshot rescue (\S+) backup\.db")
 SURVIVOR = re.compile(r"Recover the quorum.*Continue with m(\d+) alone.*--force-new-cluster")
-# "for at least 4 s" and "since before 02:20:15" do not name the beginning.
-DURATION = re.compile(r"\bfor (\d+(?:\.\d+)?) (ms|s|min)\b")
+# "for at least 4 s", "since before 02:20:15" and "was the leader for 4 s" do not name the beginning.
+DURATION = re.compile(r"(?<!was the leader )\bfor (\d+(?:\.\d+)?) (ms|s|min)\b")
 SINCE = re.compile(r"\bsince (\d\d):(\d\d):(\d\d)")
 SUPERVISOR_LINES = {"signal": re.compile(r"status=9/KILL"), "oom-kill": re.compile(r"OOM killer|oom-kill")}
 UNIT_SECONDS = {"ms": 0.001, "s": 1, "min": 60}
