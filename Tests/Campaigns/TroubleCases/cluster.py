@@ -24,6 +24,8 @@ class Cluster:
         self.voters = self.members[:case.voters]
         self.closing = threading.Event()
         self.threads: list[threading.Thread] = []
+        # The members' names by their IDs in hexadecimal.
+        self.names: dict[str, str] = {}
         # The Unix time when all faults were in effect.
         self.broken_since = 0.0
 
@@ -36,12 +38,12 @@ class Cluster:
                 certificates.issue_for_member(member.number, "peer", intermediate_seconds=intermediate)
         differing = self.case.faults_of("old-data", "other-data")
         snapshots = self.take_snapshots() if differing else {}
-        for member in self.voters:
-            member.founders = self.voters
+        for member in self.founders:
+            member.founders = self.founders
             if differing:
                 kinds = [fault["kind"] for fault in differing if fault["member"] == member.number]
                 member.restore(snapshots[kinds[0] if kinds else "current"])
-        for member in self.voters:
+        for member in self.founders:
             member.start()
         require(self.move_leader, "m0 to lead")
         if differing:
@@ -57,6 +59,9 @@ class Cluster:
             self.require_logins()
         require(lambda: self.leader.client.put("ready"), "the first write")
         require(lambda: all(member.client.has("ready") for member in self.present(self.members)), "replication")
+        for member in self.present(self.members):
+            if status := member.client.status():
+                self.names[f"{status.member_id:x}"] = member.name
         require(self.move_leader, "m0 to lead")
 
     def require_logins(self) -> None:
@@ -67,10 +72,14 @@ class Cluster:
             member.client.token = client.token
 
     def present(self, members: list[Member]) -> list[Member]:
-        """Leaves out the members that have stopped themselves because the data differ."""
+        """Leaves out the members that never join, or have stopped themselves because the data differ."""
         if not self.case.faults_of("old-data", "other-data"):
-            return members
+            return [member for member in members if member.number not in self.case.members_with("failed-join")]
         return [member for member in members if member.is_running] or members
+
+    @property
+    def founders(self) -> list[Member]:
+        return [voter for voter in self.voters if voter.number not in self.case.members_with("failed-join")]
 
     @property
     def leader(self) -> Member:
