@@ -29,7 +29,7 @@ import Testing
     @Test(arguments: [down, .unknown(since: at(0), reason: "timed out")])
     func aFatalLineDoesNotOutliveALaterRunWhoseStartIsMissing(presence: Presence) {
         let later = #""level":"info","msg":"finished scheduled compaction""#
-        #expect(Self.tracker([(0, Self.damage), (900, later)]).line(of: nil, named: "cp1", presence) == nil)
+        #expect(Self.tracker([(0, Self.damage), (3, later)]).line(of: nil, named: "cp1", presence) == nil)
         let supervisor = "etcd.service: Start request repeated too quickly."
         let kept = Self.tracker([(0, Self.damage), (900, supervisor)]).line(of: nil, named: "cp1", presence)
         #expect(kept?.cause == .dataDamaged)

@@ -48,8 +48,10 @@ struct LogTracker: Sendable {
     /// that has just started. One that has loaded its data, and still has its port, has passed the error too.
     func line(of id: MemberID?, named name: String, _ presence: Presence) -> FatalLine? {
         guard let log = log(id, name), let fatal = log.fatal else { return nil }
-        let start = max(log.starts.max() ?? fatal.writtenAt, fatal.writtenAt)
-        if log.lastLineAt > start.later(by: Self.exitDelay) { return nil }
+        let start: Moment? = log.starts.filter { $0 > fatal.writtenAt }.max()
+        // A member that was removed shuts down in order.
+        let end = fatal.writtenAt.later(by: fatal.line.cause == .removed ? MemberRules.shutdownLimit : Self.crashLength)
+        if log.lastLineAt > start?.later(by: Self.exitDelay) ?? end { return nil }
         return presence.state == .unknown && log.loadedAt > fatal.writtenAt ? nil : fatal.line
     }
 

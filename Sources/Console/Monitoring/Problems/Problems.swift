@@ -101,8 +101,10 @@ struct Inspection {
     private func unanswered(since: Moment, reason: String) -> Problem {
         let away = advice.members.filter { !$0.isReached }
         var problem = Problem(.unanswered, .critical, since: since, cause: "", remedy: advice.text(for: away))
+        let down = verdict.expected.filter { $0.state == .down }
         let groups: [([MemberVerdict], one: String, several: String)] = [
-            (verdict.expected.filter { $0.state == .down }, "is down", "are down"),
+            (down.filter(\.isProbedLocally), "is down", "are down"),
+            (down.filter { !$0.isProbedLocally }, "refuses connections", "refuse connections"),
             (verdict.expected.filter(\.failsHandshake), "runs but fails TLS", "run but fail TLS"),
             (verdict.expected.filter { $0.state == .noLeader }, "waits for a quorum", "wait for a quorum"),
         ]
@@ -295,15 +297,18 @@ struct Inspection {
             problem.cause = "\(name) \(member.basis.isInferred ? guess : "is shutting down")"
         case .blocked: problem.cause = "\(name) runs, but has been blocked\(span)"
         case .down, .hung:
-            let silence = (span.isEmpty ? "does not answer" : "has not answered") + " \(member.vantage)\(span)"
-            // A firewall between two nodes may refuse connections too.
-            let scope = member.isSeenOnlyFromPeers ? "Seen \(member.vantage), " : ""
-            let down = "\(scope)\(name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
-            problem.cause = member.hasEnded ? down : member.report.map { "\(name) \(silence), and \($0)" } ?? down
+            let isRefused = member.state == .down && !member.basis.isInferred
+            let verb = isRefused ? "has refused connections" : span.isEmpty ? "does not answer" : "has not answered"
+            let silence = "\(verb) \(member.vantage)\(span)"
+            let down = "\(name) \(span.isEmpty ? "is" : "has been") down\(span) (\(reason))"
+            let isProven = member.hasEnded && member.isProbedLocally || member.fatalLine != nil
+            let witness = member.report.map { ", and \($0)" } ?? ""
+            problem.cause = isProven || witness.isEmpty && member.isProbedLocally ? down : "\(name) \(silence)\(witness)"
         case .paused: problem.cause = "\(name) \(span.isEmpty ? "is" : "has been") paused\(span)"
         default:
             problem.kind = .cutOff(member.id)
-            problem.severity = .critical
+            // Clients can only be stuck at a member that serves them.
+            if member.isReached || cluster.kind != .attached { problem.severity = .critical }
             problem.cause = "\(name) is isolated from the others (\(member.report ?? reason))"
         }
         // The outlook tries the loss of each voter, so it is computed only for a member that is away.
@@ -334,7 +339,7 @@ struct Inspection {
             }
         let problem = Problem(
             .unseen, first.isUnseen ? .warning : .note, subject: names(members.map(\.name)), since: first.since,
-            cause: "\(names(members.map(\.name))) cannot be reached \(first.vantage) (\(first.reason ?? "no answer")). \(meaning)",
+            cause: "\(names(members.map(\.name))) cannot be reached \(members.vantage) (\(first.reason ?? "no answer")). \(meaning)",
             remedy: advice.text(for: members))
         return quoting(members, in: problem)
     }

@@ -49,18 +49,12 @@ package struct Advice {
             case _ where member.isSeenOnlyFromPeers: true
             case .inspect: !member.failsHandshake
             case .reconnect: linkRepair(of: away) == nil && !awaitsOthers([member]) && cluster.kind == .attached
-            case .start: !isSeenOnItsNode(member)
+            case .start: !member.isProbedLocally
             case .findMachine: true
             default: false
             }
         }
         return open.isEmpty ? nil : Inquiry(cluster: cluster, members: open)
-    }
-
-    /// A firewall refuses connections too, so only the member's own node shows that it is down.
-    private func isSeenOnItsNode(_ member: MemberVerdict) -> Bool {
-        guard let survey = cluster.survey, survey.hosts != nil || member.isSeenOnlyFromPeers else { return true }
-        return survey.members.contains { $0.name == member.name && $0.hasNode }
     }
 
     private func awaitsOthers(_ group: [MemberVerdict]) -> Bool {
@@ -130,7 +124,7 @@ package struct Advice {
         case .join: return joining(group)
         case .start:
             guard cluster.kind == .attached else { return "Start \(names) again." }
-            guard group.allSatisfy(isSeenOnItsNode) else {
+            guard group.allSatisfy(\.isProbedLocally) else {
                 return "If \(names) \(isOne ? "is" : "are") down without an error, start \(them) again."
             }
             if group.allSatisfy(isPod) {

@@ -103,9 +103,9 @@ extension Health {
             ? .critical : !isLoggedIn ? .unknown : worst == .warning ? .warning : silent.isEmpty ? .ok : .unknown
         self.init(problems: problems, claims: claims, gaps: reader.gaps, mayFail: mayFail, status: status, at: now)
         writes = cluster.writeText(verdict, problems: problems, at: now)
-        silence = silent.first.map { first in
-            "\(Format.list(silent.map(\.name))) \(silent.count == 1 ? "does" : "do") not respond \(first.vantage)."
-        }
+        guard !silent.isEmpty else { return }
+        silence =
+            "\(Format.list(silent.map(\.name))) \(silent.count == 1 ? "does" : "do") not respond \(silent.vantage)."
     }
 }
 

@@ -45,7 +45,9 @@ struct Inquiry {
         return survey.command(
             adding: closed.map { member in
                 let listed = cluster.members.first { $0.id == member.id }?.peerURLs
-                return (member.name, host(among: listed ?? settings(of: member)?.peerURLs))
+                let host = host(among: listed ?? settings(of: member)?.peerURLs)
+                // A member that has not joined has only an ID.
+                return (member.name == Format.hex(member.id) ? host : member.name, host)
             })
     }
 

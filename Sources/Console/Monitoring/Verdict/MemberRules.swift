@@ -119,6 +119,7 @@ struct MemberRules {
             hasEnded: hasEnded, isHeardByPeers: isHeard, isSeenOnlyFromPeers: isSeenOnlyFromPeers(member))
         verdict.trouble = trouble
         verdict.hasJoined = isOwned || member.hasStarted || member.responds
+        verdict.isProbedLocally = cluster.survey?.hosts == nil && !verdict.isSeenOnlyFromPeers
         verdict.vantage = vantage(of: member)
         if !member.isUp, !verdict.works, basis.source != .log { verdict.fatalLine = member.fatalLine }
         if !isReported, let (state, source) = activity(of: member) {

@@ -31,6 +31,8 @@ package struct MemberVerdict: Hashable, Sendable {
     var trouble: LoggedTrouble?
     /// False: an attached cluster lists it, and it has neither registered nor responded.
     var hasJoined = true
+    /// A firewall refuses connections too, so only a probe on its own machine shows that it is down.
+    package var isProbedLocally = true
     /// The place at which the probes start: `from its own node`.
     package var vantage = "from this machine"
 
@@ -73,8 +75,18 @@ extension MemberVerdict {
             basis: Basis(presence.state == state ? .probe : .log, isBeginningSeen: false), standing: state,
             since: presence.since, reason: presence.reason, isReached: presence == .answers)
         isSeenOnlyFromPeers = !expected.hasNode && !expected.endpoint.isEmpty
+        isProbedLocally = !isSeenOnlyFromPeers
         fatalLine = state == .down ? expected.fatalLine : nil
         self.trouble = trouble
+    }
+}
+
+extension [MemberVerdict] {
+    /// The place at which the probes of all these members start.
+    var vantage: String {
+        guard count > 1 else { return first?.vantage ?? "" }
+        return Set(map(\.vantage)).count > 1
+            ? "through ssh" : self[0].vantage.replacing("its own node", with: "their nodes")
     }
 }
 

@@ -211,7 +211,8 @@ extension ClusterReader {
     }
 
     private func isDown(_ problem: Problem) -> Bool {
-        if case .down(let id) = problem.kind { verdict[id]?.state == .down && problem.subject != nil } else { false }
+        guard case .down(let id) = problem.kind, let member = verdict[id] else { return false }
+        return member.state == .down && member.isProbedLocally && problem.subject != nil
     }
 
     /// Names all members that are down, and says once what follows from that.
