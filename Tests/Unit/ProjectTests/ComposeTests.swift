@@ -170,6 +170,32 @@ import Testing
         #expect(text.hasPrefix("--config-file \(folder.path)/compose.yaml: ") && text.contains(reason), "\(text)")
     }
 
+    @Test(arguments: [
+        ("ports: ['192.0.2.1:12379:2379']", "the address 192.0.2.1 (the nodes listen on 127.0.0.1)"),
+        ("ports: [{host_ip: '::1', published: 12379, target: 2379}]", "the address ::1 ("),
+        ("network_mode: 'service:vpn'", "the ports of service:vpn (publish them in etcd)"),
+        ("configs: [{source: own, target: /opt/bitnami/etcd/conf/etcd.yaml}]", "configs.own (not a file"),
+        ("secrets: [own]", "secrets.own (not a file"),
+        ("environment: ['ETCD_NAME=a$COMPOSE_PROJECT_NAME']", "COMPOSE_PROJECT_NAME is not set"),
+    ])
+    func anEntryThatIsNotFollowedIsNamed(entries: String, note: String) throws {
+        let text: String = """
+            services: {etcd: {image: bitnami/etcd, \(entries)}, vpn: {image: vpn, ports: ['12379:2379']}}
+            configs: {own: {content: 'max-txn-ops: 9'}}
+            secrets: {own: {environment: OWN}}
+            """
+        let notes: [String] = try ProjectFolder(["compose.yaml": text]).settings().notes
+        #expect(notes.joined().contains(note), "\(notes)")
+    }
+
+    @Test(arguments: [
+        ("", "the file is empty"), (" \n", "the file is empty"),
+        ("services: {etcd: {image: etcd}}\n---\nservices: {etcd: {ports: ['12379:2379']}}", "another document"),
+    ])
+    func aFileWithoutExactlyOneDocumentIsRefused(text: String, reason: String) throws {
+        #expect(try ProjectFolder(["compose.yaml": text]).refusal().contains(reason))
+    }
+
     @Test func anIncludedFileHasItsOwnFolderAndVariables() throws {
         let folder = try ProjectFolder([
             "compose.yaml": "include: [infra/etcd.yml]", "infra/.env": "PORT=12379", "loop.yml": "include: [loop.yml]",

@@ -101,6 +101,7 @@ package struct GivenSettings: Sendable {
             path = String(path[..<sign])
         }
         let text: String = try ServeConfigFile.text(of: path)
+        if followsVariable, text.trimmed.isEmpty { throw ServeConfigFile.failure(path, "the file is empty") }
         let names: (top: Set<String>, below: Set<String>) = YAMLFile.names(text)
         if names.top.contains("apiVersion") {
             throw ServeConfigFile.failure(

@@ -122,7 +122,7 @@ package struct ComposeCluster: Sendable {
         allPorts += member.ports
         let unused: [Int] = member.ports.filter { !ports.suffix(member.nodeCount).contains($0) }
         leaveOut(unused.map { "port \($0) of \(name)" }, Self.onePortReason)
-        omissions += member.omissions
+        omissions += member.omissions + member.service.omissions
         for (key, setting) in member.settings.sorted(by: { $0.key < $1.key }) {
             guard let earlier = settings[key] else {
                 settings[key] = setting
@@ -144,7 +144,7 @@ package struct ComposeCluster: Sendable {
             let published = try? proxy.service.publishedPorts(of: target)
         else { return leaveOut(["the ports of \(name)"], "their numbers are not known") }
         let isOfCluster: Bool = members.contains { $0.isAmong(flags["endpoints"] ?? "127.0.0.1") }
-        if isOfCluster { allPorts += published }
+        if isOfCluster { (allPorts, omissions) = (allPorts + published, omissions + proxy.service.omissions) }
         for port in published where !ports.contains(port) {
             let label: String = "port \(port) of \(name)"
             if !isOfCluster {

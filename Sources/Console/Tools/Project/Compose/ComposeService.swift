@@ -28,6 +28,8 @@ final class ComposeService {
     private(set) var unsetVariables: [String] = []
     /// The relative paths that exist only below the working directory.
     private(set) var movedPaths: [String] = []
+    /// The parts of the entries read so far that this does not follow.
+    private(set) var omissions: [Omission] = []
 
     init(_ name: String, _ layer: ComposeProject.Layer, in project: ComposeProject) throws(CommandFailure) {
         self.name = name
@@ -191,20 +193,26 @@ final class ComposeService {
 
     /// The ports of this machine that lead to a TCP port of the container, in the order of the file.
     func publishedPorts(of target: Int) throws(CommandFailure) -> [Int] {
-        if try string("network_mode") == "host" { return [target] }
+        let mode: String = try string("network_mode") ?? ""
+        if mode == "host" { return [target] }
+        if mode.contains(":") { omissions.append(Omission("the ports of \(mode)", "publish them in \(name)")) }
         var found: [Int] = []
         for (node, source) in items("ports") {
-            var parts: [Substring]
+            var parts: [Substring] = []
             var transport: String = "tcp"
             if let inner = node["target"] {
-                parts = [try string(inner, source)[...]]
-                if let outer = node["published"] { parts.insert(try string(outer, source)[...], at: 0) }
+                for key in ["host_ip", "published"] {
+                    if let given = node[key] { parts.append(try string(given, source)[...]) } else { parts.append("") }
+                }
+                parts.append(try string(inner, source)[...])
                 if let given = node["protocol"] { transport = try string(given, source) }
             } else {
                 let text: [Substring] = try string(node, source).split(separator: "/")
-                parts = (text.first ?? "").split(separator: ":", omittingEmptySubsequences: false).suffix(2)
+                parts = (text.first ?? "").split(separator: ":", omittingEmptySubsequences: false)
                 if text.count > 1 { transport = String(text[1]) }
             }
+            let host: String = parts.dropLast(2).joined(separator: ":")
+            parts = parts.suffix(2)
             // Docker chooses a port if the file has none.
             guard parts.count == 2, !parts[0].isEmpty, parts[0] != "0", transport.lowercased() == "tcp" else {
                 continue
@@ -213,6 +221,9 @@ final class ComposeService {
                 inner.count == 1 || inner.count == outer.count
             else { throw source.failure(at: node, "expected ports from 1 to 65535, as in 12379:2379") }
             guard inner.contains(target) else { continue }
+            if !["", "0.0.0.0", "127.0.0.1"].contains(host) {
+                omissions.append(Omission("the address \(host)", "the nodes listen on 127.0.0.1"))
+            }
             // The replicas share a range that leads to one port.
             let count: Int = inner.count == 1 ? max(1, try replicas()) : 1
             found += outer.dropFirst(target - inner.lowerBound).prefix(count)
@@ -267,6 +278,7 @@ final class ComposeService {
                         host = hostPath(try string(file, origin), origin)
                     }
                 }
+                if host == nil { omissions.append(Omission("\(key).\(name)", "not a file of this machine")) }
                 found.append((ComposeProject.path(target, from: folder), host))
             }
         }
