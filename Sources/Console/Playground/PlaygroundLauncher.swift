@@ -71,20 +71,23 @@ package enum PlaygroundLauncher {
 
     /// A warning if a client with etcd's default endpoint would not reach these nodes. nil: it would, or no other
     /// program has that port or its peer port.
-    package static func defaultPortWarning(for nodes: [HostedNode], port: Int = 2379) -> String? {
+    /// - Parameter published: the ports that a compose file asks for. No other program has moved a node there.
+    package static func defaultPortWarning(for nodes: [HostedNode], published: [Int?] = [], port: Int = 2379) -> String? {
         guard let first = nodes.first else { return nil }
+        let isAsked: Bool = published.contains(first.clientPort)
+        let place: String = isAsked ? "" : ", and the playground is at \(first.clientEndpoint)"
         let risk = "A client that does not use ETCDCTL_ENDPOINTS may reach that program"
         let isOurs = nodes.contains { $0.clientPort == port }
         if !isOurs, !PortClaims().claimFree([port]) {
-            return "port \(port) belongs to another program, and the playground is at \(first.clientEndpoint). \(risk)"
+            return "port \(port) belongs to another program\(place). \(risk)"
         }
         // Many resolvers try ::1 first.
         if LoopbackPort.isTakenOnIPv6(port) {
             return "another program has port \(port) of IPv6, which localhost may mean. \(risk)"
         }
         let hasPeerPort = nodes.contains { [$0.clientPort, $0.peerPort].contains(port + 1) }
-        guard !isOurs, !hasPeerPort, !PortClaims().claimFree([port + 1]) else { return nil }
-        return "the peer port \(port + 1) belongs to another program, and the playground is at \(first.clientEndpoint)"
+        guard !isOurs, !isAsked, !hasPeerPort, !PortClaims().claimFree([port + 1]) else { return nil }
+        return "the peer port \(port + 1) belongs to another program\(place)"
     }
 
     /// - Parameter number: `errno`.

@@ -28,6 +28,11 @@ import Testing
         #expect(warning(at: port) == nil)
         let moved: HostedNode = PlaygroundLayout.Node(number: 1, port: port + 10).hosted
 
+        // A compose file has asked for the node's port, so the other program is not the reason for it.
+        let asked: String? = PlaygroundLauncher.defaultPortWarning(for: [moved], published: [port + 10], port: port)
+        #expect(asked?.hasPrefix("port \(port) belongs to another program. A client") == true)
+        #expect(PlaygroundLauncher.defaultPortWarning(for: [moved], published: [port + 10], port: port - 1) == nil)
+
         // Seen from the port before it, the other program has the peer port.
         let beside: String? = PlaygroundLauncher.defaultPortWarning(for: [moved], port: port - 1)
         #expect(beside == "the peer \(expected)")

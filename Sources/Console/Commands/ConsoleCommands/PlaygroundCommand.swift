@@ -135,7 +135,7 @@ package struct PlaygroundCommand: ParsableCommand {
             playground: options, isReadOnly: console.isReadOnly, start: start, mailbox: mailbox,
             audience: audience)
         let session = try Self.session(opened, console, signals)
-        let notes = playground.portWarnings(for: opened) + setup.notes
+        let notes = playground.portWarnings(for: opened, options) + setup.notes
         if !hasScreen {
             notes.forEach(Say.complain)
         } else if !notes.isEmpty {

@@ -48,8 +48,8 @@ extension PlaygroundFlags {
     }
 
     /// The warning that another program has etcd's default port. A user who gives `--base-port` expects that.
-    func portWarnings(for opened: OpenedCluster) -> [String] {
+    func portWarnings(for opened: OpenedCluster, _ options: PlaygroundOptions) -> [String] {
         guard basePort == nil, let nodes = opened.runner.host?.nodes else { return [] }
-        return [PlaygroundLauncher.defaultPortWarning(for: nodes)].compactMap(\.self)
+        return [PlaygroundLauncher.defaultPortWarning(for: nodes, published: options.publishedPorts)].compactMap(\.self)
     }
 }

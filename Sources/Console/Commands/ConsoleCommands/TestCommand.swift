@@ -213,7 +213,7 @@ package struct TestCommand: ParsableCommand {
         console.record = console.record ?? folder?.joined(path: "recording")
         let opened = try OpenedCluster(playground: options, start: start, tap: tester.recorder, mailbox: mailbox)
         let session = try PlaygroundCommand.session(opened, console, signals)
-        playground.portWarnings(for: opened).forEach(Say.complain)
+        playground.portWarnings(for: opened, options).forEach(Say.complain)
         var interruption: ExitCode?
         do {
             if screen {
