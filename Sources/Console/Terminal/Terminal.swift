@@ -47,6 +47,7 @@ package final class Terminal: CellSink {
     private var decoder = InputDecoder()
     private let options: Options
     private var isOpen = true
+    private var isButtonDown: Bool = false
     private let takesColorQueries: Bool
     /// Events that have been read, but not yet taken by `readEvents`.
     private var unread: [TerminalEvent] = []
@@ -122,6 +123,11 @@ package final class Terminal: CellSink {
             if wait == 0 { break }
         }
         if !unread.isEmpty { inputDue = 0 }
+        guard isButtonDown else { return }
+        // The release of the click that leaves the console may be under way. It comes before the fence.
+        isButtonDown = false
+        ask("\u{1b}[?1002l\u{1b}[?1000l")
+        awaitReplies()
     }
 
     // MARK: Input
@@ -134,6 +140,7 @@ package final class Terminal: CellSink {
         if !hasRead, let inputDue, inputDue <= now { decoder.releaseHeldKeys(into: &unread) }
         inputDue = decoder.replies.mayHoldKeys ? now + Self.holdNanoseconds : nil
         for event in unread {
+            if case .mouse(let mouse) = event { isButtonDown = mouse.kind == .leftPress }
             if case .privateMode(2026, let state) = event {
                 isSynchronizing = options.synchronizesFrames && (1...3).contains(state)
             } else {

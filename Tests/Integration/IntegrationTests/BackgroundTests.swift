@@ -58,4 +58,27 @@ extension Integration.BackgroundTests {
         // On an overloaded machine the reply may miss the console's timeout.
         #expect(!isInTime || terminal.screen.text.contains("read 3 characters"), "\(terminal.screen.text)")
     }
+
+    @Test func theShellDoesNotGetTheReleaseOfTheClickThatQuits() throws {
+        let scratch = try Scratch()
+        let terminal = try start(#""$@"; read -r line; echo "read ${#line} characters"; read"#, scratch)
+        terminal.sendReplies()
+        terminal.send(.controlC)
+        try terminal.wait(for: "y yes")
+        let lines: [Substring] = terminal.screen.text.split(separator: "\n", omittingEmptySubsequences: false)
+        let row: Int = try #require(lines.firstIndex { $0.contains("y yes") })
+        let column: Int = try #require(lines[row].split(separator: "y yes").first).count
+        let button: String = "\u{1b}[<0;\(column + 1);\(row + 1)"
+        let clickedAt: ContinuousClock.Instant = .now
+        terminal.send(button + "M")
+        // On a slow link, the release has left before the console turns the mouse off.
+        try terminal.wait("the end of mouse reports") { !$0.modes.contains(1000) }
+        terminal.send(button + "m")
+        terminal.sendReplies()
+        let isInTime: Bool = ContinuousClock.now - clickedAt < .seconds(2)
+        try terminal.wait("the shell") { !$0.modes.contains(1049) }
+        terminal.send("abc\n")
+        try terminal.wait(for: " characters")
+        #expect(!isInTime || terminal.screen.text.contains("read 3 characters"), "\(terminal.screen.text)")
+    }
 }
