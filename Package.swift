@@ -201,7 +201,7 @@ let console = [
         ["Crypto", "Platform", "System", "TLS", "NIOConcurrencyHelpers", "NIOCore", "NIOHTTP1", "NIOPosix"]),
     module(
         "Console/Support/Tunnels",
-        ["Base", "CProcesses", "Client", "Launch", "Platform", "Processes", "System", "YAML", "NIOCore"]),
+        ["Base", "CProcesses", "Client", "Launch", "Ledger", "Platform", "Processes", "System", "YAML", "NIOCore"]),
     module("Console/Support/Values", ["Base", "Crypto", "GRPC", "Kubernetes", "Ledger", "Model", "Platform", "YAML"]),
     module("Console/Tools/Procfile", ["Model", "Platform", "Processes", "System"]),
     module("Console/Tools/Transfer", ["Base", "Client", "Model", "Platform", "System", "YAML"]),

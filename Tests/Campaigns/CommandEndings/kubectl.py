@@ -72,6 +72,8 @@ def print_file(path: str) -> None:
 def main() -> None:
     reach_api_server("Unable to connect to the server: EOF")
     match [word for word in sys.argv[1:] if not word.startswith("--")]:
+        case ["get"] if "--raw=/api" in sys.argv:
+            print("{}")
         case ["get", "pods"]:
             print_file(f"{FOLDER}/pods.json")
         case ["exec", _, "cat", path]:

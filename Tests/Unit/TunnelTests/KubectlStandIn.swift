@@ -89,6 +89,8 @@ final class KubectlStandIn {
 
         if context not in ("prod", "viewer", "lister", "lost", "k0s"):
             fail(f'error: context "{context}" does not exist')
+        elif options.get("raw") == "/api":
+            print("{}")
         elif words == ["version"]:
             print(json.dumps({"serverVersion": {"gitVersion": "v1.34.1+k0s" if context == "k0s" else "v1.34.1"}}))
         elif words == ["get", "endpointslices"]:

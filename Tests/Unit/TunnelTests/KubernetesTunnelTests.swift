@@ -14,7 +14,7 @@ struct KubernetesTunnelTests {
 
     private func open(_ address: String = "kube://prod", _ given: Tunnels.Given = .init(authority: false, certificate: false)) throws(CommandFailure) -> TunnelledCluster {
         guard case .kubernetes(let pods) = try TunnelAddress(address) else { throw CommandFailure(description: "\(address) is not for kubectl") }
-        return try KubernetesTunnel.open(pods, given)
+        return try KubernetesTunnel.open(pods, given, asks: false)
     }
 
     private func failure(_ address: String) -> String? {

@@ -36,13 +36,14 @@ final class TunnelProcess {
     /// - Parameters:
     ///   - command: a program in PATH, and its arguments.
     ///   - asks: whether it may ask the person. Else it has no terminal.
-    init(_ command: [String], asks: Bool) throws(CommandFailure) {
+    ///   - prompts: it also has our standard input and error, and gets ^C with us.
+    init(_ command: [String], asks: Bool, prompts: Bool = false) throws(CommandFailure) {
         // A program that ends early must not end us. Where signals are handled already this changes nothing.
         TunnelProcess.ignoreBrokenPipes
-        let path = try TunnelProcess.path(of: command[0])
+        let words: [String] = try [TunnelProcess.path(of: command[0])] + command.dropFirst()
+        let file: Subprocess.File = prompts ? .ours : .pipe
         do {
-            process = try Subprocess(
-                [path] + command.dropFirst(), input: .pipe, errors: .pipe, job: asks ? .asking : .detached)
+            process = try Subprocess(words, input: file, errors: file, job: prompts ? .ours : asks ? .asking : .detached)
         } catch { throw CommandFailure(description: "\(error)") }
         (input, output, errors) = (process.input, Stream(descriptor: process.output), Stream(descriptor: process.errors))
         for file in [process.output, process.errors] { _ = fcntl(file, F_SETFL, fcntl(file, F_GETFL) | O_NONBLOCK) }
@@ -100,17 +101,24 @@ final class TunnelProcess {
         return process.wait().status
     }
 
-    /// Runs a program to its end, without a terminal.
+    /// Runs a program to its end.
+    /// - Parameter seconds: nil: it has the user's terminal, and may take any time. Else it has no terminal.
     /// - Returns: the status, which is 0 for success, standard output and standard error.
-    static func run(_ command: [String], seconds: Int) throws(CommandFailure) -> (status: Int32, output: [UInt8], errors: String) {
-        let process = try TunnelProcess(command, asks: false), deadline = ContinuousClock.now + .seconds(seconds)
+    /// - Throws: a timeout, followed by the standard error on further lines.
+    static func run(_ command: [String], seconds: Int?) throws(CommandFailure)
+        -> (status: Int32, output: [UInt8], errors: String)
+    {
+        let process = try TunnelProcess(command, asks: false, prompts: seconds == nil)
+        let start: ContinuousClock.Instant = .now
         close(process.input)
         process.input = -1
         var output: [UInt8] = [], errors: [UInt8] = []
         while process.output.isOpen || process.errors.isOpen {
-            guard ContinuousClock.now < deadline, output.count < 64 << 20 else {
-                process.process.signal(SIGKILL)
-                throw CommandFailure(description: "\(command[0]) gave no answer within \(seconds) s")
+            if let seconds, start.duration(to: .now) > .seconds(seconds) || output.count >= 64 << 20 {
+                // The group has kubectl's login plugin.
+                process.process.signal(SIGKILL, toGroup: true)
+                let said: String = errors.isEmpty ? "" : "\n" + String(decoding: errors, as: UTF8.self).trimmed
+                throw CommandFailure(description: "\(command[0]) gave no answer within \(seconds) s" + said)
             }
             _ = process.wait(milliseconds: 100)
             process.output.read(into: &output)

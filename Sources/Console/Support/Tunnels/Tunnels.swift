@@ -44,7 +44,7 @@ package enum Tunnels {
             switch address {
             case .ssh(let node): try SSHNodes.open([node], given, asks: asks)
             case .nodes(let nodes): try SSHNodes.open(nodes, given, asks: asks)
-            case .kubernetes(let pods): try KubernetesTunnel.open(pods, given)
+            case .kubernetes(let pods): try KubernetesTunnel.open(pods, given, asks: asks)
             }
         entry.cluster = cluster
         return cluster

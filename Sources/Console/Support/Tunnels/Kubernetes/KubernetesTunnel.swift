@@ -1,3 +1,4 @@
+import Base
 import Client
 import NIOCore
 import QuarterdeckPlatform
@@ -14,6 +15,8 @@ final class KubernetesTunnel: ConnectionRoute {
         var endpoints: [Endpoint]
         /// The pod's own, then its node's.
         var addresses: [String]
+        /// A forward ends at the pod's loopback, and kubeadm's members do not listen for peers there.
+        var unreachable: [Endpoint.Address]
     }
 
     private struct Target: Hashable {
@@ -33,11 +36,12 @@ final class KubernetesTunnel: ConnectionRoute {
     // MARK: Opening
 
     static func open(
-        _ place: TunnelAddress.KubernetesPods, _ given: Tunnels.Given
+        _ place: TunnelAddress.KubernetesPods, _ given: Tunnels.Given, asks: Bool
     ) throws(CommandFailure) -> TunnelledCluster {
         _ = try TunnelProcess.path(of: "kubectl")
-        let kubectl = Kubectl(context: place.context)
-        var search = PodSearch(place, kubectl: kubectl)
+        let kubectl = Kubectl(place)
+        try kubectl.logIn(asks: asks)
+        var search = PodSearch(kubectl)
         var pods = try search.pods()
         let files = pods.map { PodFiles($0, kubectl: kubectl) }
         for index in pods.indices {
@@ -79,7 +83,10 @@ final class KubernetesTunnel: ConnectionRoute {
                 endpoints = own.map { [$0] } ?? []
             }
             let addresses = [pod.address, pod.nodeAddress].compactMap(\.self)
-            return Member(name: pod.name, namespace: pod.namespace, endpoints: endpoints, addresses: addresses)
+            let peers: [Endpoint] = EtcdSettings.endpoints(ListText.words(pod.settings.flags["listen-peer-urls"] ?? ""))
+            return Member(
+                name: pod.name, namespace: pod.namespace, endpoints: endpoints, addresses: addresses,
+                unreachable: peers.contains(where: \.isLoopback) ? [] : peers.map(\.address))
         }
     }
 
@@ -95,7 +102,8 @@ final class KubernetesTunnel: ConnectionRoute {
                 continue
             }
             do { return try files.certificates(for: pod.settings, at: endpoints, given) } catch {
-                failures.append(error)
+                // A member that is down hides the usual cause, which has the better remedy.
+                failures.insert(error, at: files.lacksShell ? 0 : failures.count)
             }
         }
         if let first = failures.first { throw first }
@@ -105,7 +113,8 @@ final class KubernetesTunnel: ConnectionRoute {
     // MARK: Connections
 
     private func forward(to address: Endpoint.Address) -> PortForward? {
-        guard case .tcp(let host, let port) = address else { return nil }
+        guard case .tcp(let host, let port) = address, !members.contains(where: { $0.unreachable.contains(address) })
+        else { return nil }
         let isLocal = members.count == 1 && Endpoint(host: host, port: port, isTLS: false)?.isLoopback == true
         let rules: [(Member) -> Bool] = [
             { $0.endpoints.contains { $0.address == address } },
@@ -127,7 +136,7 @@ final class KubernetesTunnel: ConnectionRoute {
 
     func entrance(to address: Endpoint.Address, on loop: any EventLoop) -> EventLoopFuture<Endpoint.Address> {
         guard let forward = forward(to: address) else {
-            return loop.makeFailedFuture(TunnelFault(description: "no pod of etcd that kubectl lists has this address"))
+            return loop.makeFailedFuture(TunnelFault(description: "kubectl reaches no pod of etcd at this address"))
         }
         return forward.port(on: loop).map { .tcp(host: "127.0.0.1", port: $0) }
     }

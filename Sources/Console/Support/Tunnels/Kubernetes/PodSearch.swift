@@ -10,15 +10,12 @@ struct PodSearch {
     /// etcd's own StatefulSet, Bitnami's chart, etcd-operator. A list of all pods is too heavy for large clusters.
     private static let selectors = ["app=etcd", "app.kubernetes.io/name=etcd", "app,controller"]
 
-    private let place: TunnelAddress.KubernetesPods
     private let kubectl: Kubectl
+    private var place: TunnelAddress.KubernetesPods { kubectl.place }
     /// The first list that the user may not see.
     private var denial: String?
 
-    init(_ place: TunnelAddress.KubernetesPods, kubectl: Kubectl) {
-        self.place = place
-        self.kubectl = kubectl
-    }
+    init(_ kubectl: Kubectl) { self.kubectl = kubectl }
 
     static func attach(_ address: String) -> String { "\(OwnExecutable.calledAs) attach \(ShellText.word(address))" }
 
@@ -94,10 +91,18 @@ struct PodSearch {
         let changing = ["hash", "version", "chart", "pod-name", "pod-index", "managed-by"]
         let lasting = shared.filter { label in !changing.contains(where: label.key.hasSuffix) }
         let selector = lasting.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: ",")
-        let context = place.context.replacing("%", with: "%25").replacing("?", with: "%3F")
-        let address = "kube://\(context)?namespace=\(pods[0].namespace)"
+        var chosen: TunnelAddress.KubernetesPods = place
+        (chosen.namespace, chosen.selector) = (pods[0].namespace, selector.isEmpty ? nil : selector)
+        return Self.attach(chosen.text)
+    }
+}
+
+extension TunnelAddress.KubernetesPods {
+    var text: String {
+        let options: [String] = [namespace.map { "namespace=" + $0 }, selector.map { "selector=" + $0 }].compactMap { $0 }
+        let name: String = context.replacing("%", with: "%25").replacing("?", with: "%3F")
+        let query: String = options.isEmpty ? "" : "?" + options.joined(separator: "&")
         // A comma would separate endpoints.
-        let whole = selector.isEmpty ? address : address + "&selector=" + selector
-        return Self.attach(whole.replacing(",", with: "%2C"))
+        return "kube://\(name)\(query)".replacing(",", with: "%2C")
     }
 }

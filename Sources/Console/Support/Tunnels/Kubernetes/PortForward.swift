@@ -6,7 +6,9 @@ import QuarterdeckSystem
 final class PortForward: @unchecked Sendable {
     // @unchecked: everything that changes is under the lock, which is never held across a wait.
 
-    private static let longestDelay = Duration.seconds(30)
+    /// The longest pause after a kubectl that opened no tunnel, and after one that did. kubectl ends at each refused
+    /// connection, so the second also delays the news of a member's return.
+    private static let longestPause: (closed: Duration, opened: Duration) = (.seconds(30), .seconds(5))
 
     private let command: [String]
     private let pod: String
@@ -18,7 +20,8 @@ final class PortForward: @unchecked Sendable {
     private var localPort: Int?
     /// The end of kubectl's standard error.
     private var errors: [UInt8] = []
-    private var failures = 0
+    /// The starts that have followed each other closely.
+    private var starts: Int = 0
     private var nextAttempt = ContinuousClock.now
 
     init(context: String, namespace: String, pod: String, port: Int) {
@@ -46,19 +49,20 @@ final class PortForward: @unchecked Sendable {
     func fault(mayBeRefusal: Bool) -> String? {
         lock.withLock {
             look()
-            // A refusal by the kubelet or the API server says nothing about etcd.
-            let isRefused = lines.contains { line in
-                line.contains("error forwarding port \(podPort) ") && line.lowercased().contains("connection refused")
-            }
-            if mayBeRefusal, isRefused {
-                return "connection refused (the tunnel works; nothing listens at port \(podPort) in \(pod))"
-            }
-            return process == nil ? lines.last.map { "kubectl to \(pod) is interrupted: \($0)" } : nil
+            return (mayBeRefusal ? refusal : nil) ?? (process == nil && !errors.isEmpty ? interruption : nil)
         }
     }
 
-    /// The lock is held.
-    private var lines: [Substring] { String(decoding: errors, as: UTF8.self).split(whereSeparator: \.isNewline) }
+    /// A refusal by the kubelet or the API server says nothing about etcd. The lock is held.
+    private var refusal: String? {
+        let isRefused: Bool = text.split(whereSeparator: \.isNewline).contains { line in
+            line.contains("error forwarding port \(podPort) ") && line.lowercased().contains("connection refused")
+        }
+        return isRefused ? "connection refused (the tunnel works; nothing listens at port \(podPort) in \(pod))" : nil
+    }
+
+    private var interruption: String { "kubectl to \(pod) is interrupted: \(Kubectl.reason(in: text))" }
+    private var text: String { String(decoding: errors, as: UTF8.self) }
 
     /// Reads kubectl's output, and notices its end. The lock is held.
     private func look() {
@@ -73,35 +77,28 @@ final class PortForward: @unchecked Sendable {
 
     /// Starts kubectl, and waits until it listens.
     private func start() throws -> Int {
-        let (known, wait, reason) = lock.withLock { (localPort, nextAttempt - .now, lines.last) }
+        let (known, wait) = lock.withLock { (localPort, nextAttempt - .now) }
         if let known { return known }
-        if wait > .zero, let reason {
-            let seconds = max(1, wait.components.seconds)
-            throw TunnelFault(description: "kubectl to \(pod) is interrupted: \(reason); next attempt in \(seconds) s")
-        }
-        // kubectl does not notice that this process has ended. The shell does: its input ends.
-        let shell = #""$@" </dev/null & exec >&- 2>&-; read -r end; kill $!"#
-        let started = try TunnelProcess(["sh", "-c", shell, "sh"] + command, asks: false)
+        if wait > .zero { throw TunnelFault(description: lock.withLock { refusal ?? interruption }) }
+        let started = try TunnelProcess(command, asks: false)
         let deadline = ContinuousClock.now + .seconds(Kubectl.limitSeconds)
         var output: [UInt8] = []
         var complaints: [UInt8] = []
-        repeat {
+        var port: Int?
+        while port == nil, started.output.isOpen, ContinuousClock.now < deadline {
             _ = started.wait(milliseconds: 200)
             started.output.read(into: &output)
             started.errors.read(into: &complaints)
-            let text = String(decoding: output, as: UTF8.self)
-            if let match = text.firstMatch(of: /Forwarding from 127\.0\.0\.1:([0-9]+) ->/), let port = Int(match.1) {
-                lock.withLock { (process, localPort, errors, failures) = (started, port, complaints, 0) }
-                return port
-            }
-        } while started.output.isOpen && ContinuousClock.now < deadline
-        started.end()
-        let last = lock.withLock {
-            failures += 1
-            nextAttempt = .now + min(.milliseconds(250 * (1 << min(failures, 10))), Self.longestDelay)
-            errors = complaints
-            return lines.last
+            port = String(decoding: output, as: UTF8.self).firstMatch(of: /:([0-9]+) ->/).flatMap { Int($0.1) }
         }
-        throw TunnelFault(description: "kubectl to \(pod) opens no tunnel: \(last ?? "no answer")")
+        if port == nil { started.end() }
+        return try lock.withLock {
+            starts = wait + Self.longestPause.closed < .zero ? 1 : starts + 1
+            let longest: Duration = port == nil ? Self.longestPause.closed : Self.longestPause.opened
+            nextAttempt = .now + min(.milliseconds(250 << min(starts, 10)), longest)
+            (process, localPort, errors) = (port == nil ? nil : started, port, complaints)
+            if let port { return port }
+            throw TunnelFault(description: "kubectl to \(pod) opens no tunnel: \(Kubectl.reason(in: text))")
+        }
     }
 }
