@@ -15,6 +15,7 @@ from pathlib import Path
 from harness.ports import free_ports
 from harness.waiting import require
 
+TOKEN = "secret"
 UNVERIFIED = ssl._create_unverified_context()
 
 
@@ -24,7 +25,7 @@ class APIServer:
     log: Path
 
     def open(self, method: str, path: str, body: object = None, timeout_seconds: float | None = 60) -> HTTPResponse:
-        headers = {"Authorization": "Bearer secret", "Content-Type": "application/json"}
+        headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(f"https://127.0.0.1:{self.port}{path}", data, headers, method=method)
         response: HTTPResponse = urllib.request.urlopen(request, timeout=timeout_seconds, context=UNVERIFIED)
@@ -46,9 +47,9 @@ def api_server(program: str, endpoints: list[str], *more_flags: str, log: Path |
         key = f"{folder}/key.pem"
         subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         tokens = Path(folder) / "tokens"
-        tokens.write_text("secret,admin,admin,system:masters\n")
+        tokens.write_text(f"{TOKEN},admin,admin,system:masters\n")
         flags = {
-            "etcd-servers": ",".join(f"http://{endpoint}" for endpoint in endpoints),
+            "etcd-servers": ",".join(endpoint if "://" in endpoint else f"http://{endpoint}" for endpoint in endpoints),
             "cert-dir": folder,
             "bind-address": "127.0.0.1",
             "advertise-address": "127.0.0.1",
