@@ -18,7 +18,7 @@ package enum MemberCondition: Hashable, Sendable {
     /// Its connections are open, and nothing comes out of them.
     case hung
     case down
-    /// It works. Only this machine cannot reach it.
+    /// It works with its peers, and does not respond to this console.
     case unreachable
     /// It does not respond here, and no other member reports whether it works.
     case unknown

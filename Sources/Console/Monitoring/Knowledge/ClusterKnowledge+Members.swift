@@ -270,7 +270,7 @@ extension ClusterKnowledge {
             presences[id].downSince = nil
             elections.evidence.doubtAbsence(of: id)
             if leadership.leader?.id == id { withdrawLoss() }
-            let text = "\(name) is not down: its peers receive data from it, and only this machine is refused"
+            let text = "\(name) is not down: it refuses this console, but its peers receive data from it"
             event = .note(text, isBad: false)
         case (_, .unknown):
             // A member that has never responded causes no event. Its row shows the state.

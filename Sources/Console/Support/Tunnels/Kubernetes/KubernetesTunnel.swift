@@ -57,8 +57,10 @@ final class KubernetesTunnel: ConnectionRoute {
         cluster.tls = try certificates(of: pods, in: files, at: endpoints, given)
         cluster.logs = pods.map { MemberLog(pod: $0, context: place.context) }
         cluster.members = zip(pods, members).map { pod, member in
-            ConfiguredMember(
-                name: pod.memberName, endpoints: member.endpoints, peerURLs: pod.settings.peerURLs, hasNode: true)
+            let words = Kubectl.command(context: place.context) + ["describe", "pod", "-n", pod.namespace, pod.name]
+            return ConfiguredMember(
+                name: pod.memberName, endpoints: member.endpoints, peerURLs: pod.settings.peerURLs, hasNode: true,
+                inspection: words.map(ShellText.word).joined(separator: " "))
         }
         cluster.rootPassword = files[0].rootPassword()
         for (pod, member) in zip(pods, members) {
