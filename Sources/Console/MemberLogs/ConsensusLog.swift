@@ -1,3 +1,4 @@
+import Algorithms
 import Base
 import QuarterdeckModel
 
@@ -92,10 +93,15 @@ package enum ConsensusLog {
         _ message: String, _ fields: LogFields, writer: MemberID, origin: RaftEvent.Origin
     ) -> LogEntry? {
         guard fields["stream-reader-type"] == "stream Message" || message.hasSuffix("(stream Message reader)"),
-            !["timeout", "canceled"].contains(where: { fields["error"]?.hasSuffix($0) == true }),
+            fields["error"]?.hasSuffix("canceled") != true,
             let peer = member(fields["remote-peer-id"]?[...] ?? message.split(separator: " ").dropLast(3).last),
             case let node = member(fields["local-member-id"]?[...]) ?? writer, node != .none
         else { return nil }
+        if fields["error"]?.hasSuffix("timeout") == true {
+            var origin = origin
+            origin.witness = node
+            return LogEntry(.remark(LogRemark(.timedOut, text: "", at: origin.writtenAt)), about: peer, origin: origin)
+        }
         let kind: ObservedEvent.Kind = message.hasPrefix("lost") ? .peerLost(peer) : .peerFound(peer)
         return LogEntry(.step(kind, 0), about: node, origin: origin)
     }
@@ -108,6 +114,21 @@ package enum ConsensusLog {
         }
         guard let list = message.firstRange(of: "[peers: [") else { return [] }
         return message[list.upperBound...].prefix { $0 != "]" }.split(separator: ",").compactMap(member)
+    }
+
+    /// The candidate and the voter of a request for a vote. Empty: it is another message.
+    static func parties(toRequest message: String) -> [MemberID] {
+        guard let place = message.firstRange(of: "Vote request to ")?.upperBound else { return [] }
+        let candidate = message.firstRange(of: " [logterm").map {
+            message[..<$0.lowerBound].suffix(while: \.isHexDigit)
+        }
+        return [candidate, message[place...].prefix(while: \.isHexDigit)].compactMap(member)
+    }
+
+    /// The member whose response had a higher term than the leader, and that term. nil: it is another message.
+    package static func rejection(in message: String) -> (sender: MemberID, term: Term)? {
+        guard message.contains("Resp message with higher term"), let line = Line(message) else { return nil }
+        return line.member(after: "from").map { ($0, line.term) }
     }
 
     static func member(_ word: Substring?) -> MemberID? {

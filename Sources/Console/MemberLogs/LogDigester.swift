@@ -21,6 +21,8 @@ package struct LogDigester {
         fileprivate var wantedTimes = 0
         /// Its name from a line that also has the member's ID.
         fileprivate var certainName: String?
+        /// Otherwise its voters are those that it has asked for their votes.
+        fileprivate var hasListedVoters = false
         /// The events of lines without the member's ID. They count for the writer of the line before them.
         fileprivate var inferredEvents: Set<LogEntry> = []
 
@@ -161,6 +163,12 @@ package struct LogDigester {
             if parts.count(where: { $0.label == label }) > 1 { parts[place].loggedName = parts[place].certainName }
             if mixedLabels.contains(label) { parts[place].dropInferredEvents() }
         }
+        // A paste may begin in the middle of a line, whose first word then looks like a label.
+        if parts.count == 2, parts[0].digest.coverage.lineCount == 1,
+            [nil, parts[1].digest.coverage.member].contains(parts[0].digest.coverage.member)
+        {
+            parts[0].label = parts[1].label
+        }
         return parts
     }
 }
@@ -198,6 +206,24 @@ extension LogDigester.Part {
             "its lines are mixed with those of other members, so only those with its ID count: give one file for each")
     }
 
+    /// A crash loop or a campaign in vain repeats itself, so its middle goes first, and then the oldest lines.
+    private mutating func thin() {
+        let (quarter, margin) = (LogDigester.eventLimit / 4, LogDigester.eventLimit / 40)
+        let gains = lines.indices.filter { place in
+            guard case .step(.leaderChanged(let leader), _) = lines[place][0].content else { return false }
+            return leader != .none
+        }
+        let longest = ([0] + gains + [lines.count]).adjacentPairs().map { $0..<$1 }.max { $0.count < $1.count }
+        if let middle = longest?.dropFirst(margin).dropLast(margin), middle.count >= quarter {
+            lines.removeSubrange(middle)
+        } else {
+            let oldest = lines.map { $0[0].at }.sorted()[quarter]
+            lines = lines.filter { $0[0].at >= oldest }.suffix(3 * quarter)
+        }
+        inferredEvents.formIntersection(lines.joined())
+        digest.coverage.problems = ["it has too many lines about elections, so repeated or old ones are left out"]
+    }
+
     fileprivate mutating func take(_ line: LogLine, _ envelope: LogEnvelope, isDated: Bool) {
         if isDated, envelope.isRecord || envelope.at != nil { digest.coverage.include(line.at) }
         if line.level <= .info, envelope.isRecord || !line.consensus.isEmpty { digest.coverage.hasInfoLines = true }
@@ -209,17 +235,13 @@ extension LogDigester.Part {
         if !hasID { inferredEvents.formUnion(line.consensus) }
         if isDated { takeRun(line, isRecord: envelope.isRecord) }
         if !line.consensus.isEmpty { lines.append(line.consensus) }
-        if lines.count > LogDigester.eventLimit {
-            let oldest = lines.map { $0[0].at }.sorted()[LogDigester.eventLimit / 4]
-            lines = lines.filter { $0[0].at >= oldest }.suffix(LogDigester.eventLimit * 3 / 4)
-            inferredEvents.formIntersection(lines.joined())
-            digest.coverage.problems = [
-                "only its last \(Format.count(LogDigester.eventLimit * 3 / 4)) lines about elections count"
-            ]
-        }
+        if lines.count > LogDigester.eventLimit { thin() }
         let voters = ConsensusLog.voters(in: envelope.text)
         // A starting member lists them one by one.
-        if voters.count >= digest.voters.count { digest.voters = voters }
+        if voters.count >= max(1, digest.voters.count) { (digest.voters, hasListedVoters) = (voters, true) }
+        if !hasListedVoters {
+            digest.voters = Array((digest.voters + ConsensusLog.parties(toRequest: envelope.text)).uniqued())
+        }
         let text = envelope.text
         let label =
             text.contains(RunLog.ownStart)

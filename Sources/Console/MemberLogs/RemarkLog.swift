@@ -6,8 +6,9 @@ enum RemarkLog {
     static let keywords = [
         "slow fdatasync", "sync duration of", "heartbeat on time", "signal", "removed member", "permanently removed",
         "stepped down", "higher term", "restarting ", "fatal", "panic", "C | ", "transfer finished",
-        SupervisorLine.keyword, "\"stopping\"",
+        SupervisorLine.keyword, "\"stopping\"", noSpace[0], noSpace[1],
     ]
+    private static let noSpace = ["no space", "database space exceeded"]
     /// Shorter delays are frequent on a busy machine, and no follower's timer runs out in them.
     private static let leastStallMicroseconds: Int64 = 500_000
 
@@ -47,6 +48,8 @@ enum RemarkLog {
             subject = ConsensusLog.member(value("removed-remote-peer-id") ?? word(after: "removed member "))
         } else if message == "serving" {
             kind = value("new") == "false" ? .restart : nil
+        } else if noSpace.contains(where: text.contains) {
+            kind = .noSpace
         } else {
             kind = self.kind(of: message, sign: LogSign(line))
         }

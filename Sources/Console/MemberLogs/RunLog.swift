@@ -15,7 +15,6 @@ package struct RunLog {
     static let ownStart = #""msg":"serving""#
     /// A process may log a warning for this long before the first of those lines.
     private static let leadTime = TimeSpan.milliseconds(200)
-    private static let limit = 100_000
 
     private var starts: [Moment] = []
     private var readies: [Moment] = []
@@ -24,14 +23,9 @@ package struct RunLog {
 
     package init() {}
 
-    mutating func add(_ moment: Moment) { Self.add(moment, to: &moments) }
-    mutating func addStart(at moment: Moment) { Self.add(moment, to: &starts) }
-    mutating func addReady(at moment: Moment) { Self.add(moment, to: &readies) }
-
-    private static func add(_ moment: Moment, to list: inout [Moment]) {
-        if list.last != moment { list.append(moment) }
-        if list.count > limit { list = list.sorted().suffix(limit / 2) }
-    }
+    mutating func add(_ moment: Moment) { if moments.last != moment { moments.append(moment) } }
+    mutating func addStart(at moment: Moment) { starts.append(moment) }
+    mutating func addReady(at moment: Moment) { readies.append(moment) }
 
     /// Adds another file of the same member.
     package mutating func add(_ other: RunLog) {

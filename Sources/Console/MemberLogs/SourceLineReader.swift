@@ -81,12 +81,13 @@ package struct SourceLineReader {
         return Hexadecimal.number(digits).flatMap { $0 == 0 ? nil : MemberID($0) }
     }
 
-    /// The collector's time has a zone. etcd's own is exact, unless it has whole seconds.
+    /// The collector's time has a zone, but its year may be a guess. etcd's own is exact, unless it has whole seconds.
     private static func time(own: Moment?, collectors: Moment?) -> Moment? {
-        guard let own, let collectors, own.milliseconds % 1_000 != 0 else { return collectors ?? own }
+        guard let own, let collectors else { return collectors ?? own }
         let distance = collectors.since(own).milliseconds
         let zones = (distance + distance.signum() * zoneMilliseconds / 2) / zoneMilliseconds
-        return own.later(by: .milliseconds(abs(zones) <= 26 * 4 ? zones * zoneMilliseconds : 0))
+        guard abs(zones) <= 26 * 4 else { return own }
+        return own.milliseconds % 1_000 == 0 ? collectors : own.later(by: .milliseconds(zones * zoneMilliseconds))
     }
 
     private func entries(

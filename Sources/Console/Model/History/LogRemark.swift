@@ -15,6 +15,10 @@ package struct LogRemark: Hashable, Codable, Sendable {
         case ended
         /// The last line of a run that has served. It has no text.
         case lastLine
+        /// The writer has received nothing from this peer for seconds. It has no text.
+        case timedOut
+        /// The disk or the database's quota is full.
+        case noSpace
 
         /// For how long the member was held up before it wrote the line. nil: it is not about a stall.
         package var stall: TimeSpan? {

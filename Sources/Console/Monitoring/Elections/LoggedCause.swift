@@ -24,10 +24,11 @@ struct LoggedCause {
         hasEndedSilently = absence != nil && absence?.quote == nil
         self.term = term
         self.endedAt = endedAt
-        let start =
-            term.record.fromTerm == nil || term.start == .distantPast ? endedAt.earlier(by: Self.lookBack) : term.start
-        remarks = term.evidence.remarks(after: max(start, term.start))
-            .filter { $0.node == term.leader && $0.kind != .lastLine }
+        // After a hole in the logs, the term begins with a step. Its reason is on the line before.
+        let first = term.record.fromTerm == nil ? term.start.earlier(by: Self.clockSlack) : term.start
+        let isKnown = term.record.fromTerm != nil && term.start != .distantPast
+        remarks = term.evidence.remarks(after: isKnown ? first : max(first, endedAt.earlier(by: Self.lookBack)))
+            .filter { $0.node == term.leader && ![.lastLine, .timedOut, .noSpace].contains($0.kind) }
     }
 
     /// Replaces a cause that only names the mechanism, and adds the line.
@@ -47,7 +48,7 @@ struct LoggedCause {
         case .lostQuorum:
             if case .majorityLost = record.cause { break }
             record.cause = .steppedDown(term.leader, ConsensusLog.noQuorum)
-        case .handOver, .higherTerm, .lastLine: break
+        case .handOver, .higherTerm, .lastLine, .timedOut, .noSpace: break
         }
     }
 
