@@ -9,7 +9,8 @@ import Testing
 @testable import QuarterdeckSession
 
 /// `Tests/Fixtures/Elections` has the logs of real clusters. Their leaders were frozen, stopped with SIGTERM and
-/// killed, and then the last follower was frozen until the killed member returned.
+/// killed, and then the last follower was frozen until the killed member returned. They have only Raft's lines and
+/// those about connections, so no signal proves the stop.
 @Suite struct LoggedElectionTests {
     private static let ids: [String: [MemberID]] = [
         "3.4": [0xc376_0122_3782_e271, 0x59e5_2a76_62d0_4cd7, 0x3dd6_20db_f778_108f],
@@ -66,7 +67,7 @@ import Testing
         let elections = history.changes
         #expect(
             elections.map(\.causeText) == [
-                "e1 fell silent", "e3 was stopped", "connection to e1 lost",
+                "e1 fell silent", "handed over to e1", "connection to e1 lost",
                 "e2 stepped down: no contact with a quorum",
             ])
         #expect(elections.map(\.number) == [2, 3, 4, 5])

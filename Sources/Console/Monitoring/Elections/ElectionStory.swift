@@ -1,5 +1,6 @@
 import Algorithms
 import Base
+import QuarterdeckMemberLogs
 import QuarterdeckModel
 
 /// Adds the phases, votes and steps to the record of an election. It takes all times of the loss from that record.
@@ -91,6 +92,7 @@ struct ElectionStory {
                     && $0.until ?? .distantFuture >= record.lostAt
             } || hasLoggedEnd(node)
         }
+        election.causeText = deposition ?? election.causeText
         election.basis = basis
         let end = record.electedAt ?? span.upperBound
         election.isSlowed = evidence.time.wasSlowed(from: record.lostAt, to: record.committedAt ?? end)
@@ -122,6 +124,24 @@ struct ElectionStory {
         election.steps = addingQuote(to: drafts.map { $0.step($0.text(names.list($0.nodes))) })
         election.summary = addingQuote(to: drafts.summary(names))
         return election
+    }
+
+    /// Names the member that raised its term alone, and so forced a working leader to step down.
+    private var deposition: String? {
+        guard case .steppedDown(let leader, ConsensusLog.higherTerm) = record.cause else { return nil }
+        let earlier = evidence.events(after: evidence.start(before: record.term), until: record.lostAt.justBefore)
+        let requests = earlier.filter { $0.kind == .voteAsked && $0.term > record.fromTerm ?? 0 }
+        let candidates = Set(requests.map(\.node))
+        // A leader that wakes up gets its successor's term from any member.
+        let logged = record.quote.flatMap { ConsensusLog.rejection(in: $0.text) }.flatMap {
+            record.leader == nil || $0.term < record.term ? $0 : nil
+        }
+        let only = candidates.count == 1 ? requests.last.map { (sender: $0.node, term: $0.term) } : nil
+        guard let (member, term) = logged ?? only, member != leader else { return nil }
+        let hasPreVotes = (earlier + events).contains { $0.kind == .preVoteAsked || $0.response?.isPreVote == true }
+        let isPreventable = !hasPreVotes && (only != nil || record.leader != nil)
+        return "\(names[member]) deposed \(names[leader]) with term \(term)"
+            + (isPreventable ? ", which --pre-vote prevents" : "")
     }
 
     private var basis: Basis {

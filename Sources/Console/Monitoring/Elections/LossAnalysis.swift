@@ -179,9 +179,7 @@ struct LossAnalysis {
         if let stop = term.faults.last(where: { $0.mark.fault == .stop(term.leader) }) {
             return .stopped(term.leader, by: stop.mark.by)
         }
-        let later = term.evidence.events(after: term.end, until: term.end.later(by: Self.shutdownTime.upperBound))
-        let hasEnded = shutdown != nil || later.contains { $0.origin != nil && $0.kind == .peerLost(term.leader) }
-        if hasEnded, request == nil { return .stopped(term.leader, by: nil) }
+        if shutdown != nil, request == nil { return .stopped(term.leader, by: nil) }
         if case .transferStarted(let target) = reported.transfer?.kind {
             return .transfer(to: target, byYou: request != nil)
         }

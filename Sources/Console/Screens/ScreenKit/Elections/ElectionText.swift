@@ -58,9 +58,8 @@ extension ClusterReader {
         case .majorityLost(let nodes):
             let names = Format.list(nodes.map { name(of: $0) }.sorted())
             return "Too few voters ran: \(names) \(nodes.count == 1 ? "was" : "were") down"
-        case .steppedDown(let node, let reason): return "\(name(of: node)) stepped down: \(reason)"
         case .timer(let node): return "\(name(of: node)) received nothing from \(previous)"
-        case .silent, .stalled, .logged: return election.causeText
+        case .steppedDown, .silent, .stalled, .logged: return election.causeText
         case .unknown where election.isOutline: return "The cause is not visible from outside"
         case .firstLeader, .unknown: return "The reason is not known"
         }
