@@ -50,6 +50,20 @@ import Testing
             }
         }
 
+        /// - Parameter error: nil: the connection is established.
+        mutating func stream(_ member: Int, from peer: Int, at: Int, error: String? = nil) {
+            let fields = #","stream-reader-type":"stream Message","remote-peer-id":"\#(Self.ids[peer])""#
+            let message = "\(error == nil ? "established" : "lost") TCP streaming connection with remote peer"
+            log(member, at, message, fields + (error.map { #","error":"\#($0)""# } ?? ""))
+        }
+
+        /// The member loses cp2 at 200.1 s, and asks for pre-votes ten times.
+        mutating func campaignInVain(_ member: Int) {
+            let id = Self.ids[member]
+            log(member, 200_100, "raft.node: \(id) lost leader \(Self.ids[1]) at term 3")
+            for round in 0..<10 { log(member, 200_100 + 1_500 * round, "\(id) became pre-candidate at term 3") }
+        }
+
         /// cp1 leads. All end at 100 s, and a new leader is elected one second after their start.
         init(outage: Int, killer: String?, failedStarts: Int = 0) {
             for member in 0..<3 { start(member, at: 0, term: 1) }
@@ -129,7 +143,91 @@ import Testing
         var night = Night(outage: 20_000, killer: nil)
         night.log(2, 200_000, "\(Night.ids[2]) is starting a new election at term 3")
         let summary = try await report(night.logs).report.summary
-        #expect(!summary.contains("without a leader"), "\(summary)")
+        #expect(summary.hasPrefix("cp3 has had no leader since 08:03:20."), "\(summary)")
+    }
+
+    @Test func twoDeadMembersDoNotOutvoteTheLivingOne() async throws {
+        var night = Night(outage: 20_000, killer: nil)
+        night.stream(2, from: 0, at: 190_100, error: "EOF")
+        night.stream(2, from: 1, at: 198_100, error: "EOF")
+        night.campaignInVain(2)
+        let page = try await report(night.logs).document
+        #expect(page.summary.hasPrefix("The cluster has had no leader since 08:03:18. cp1 and cp2 went down."))
+        #expect(page.elections.last?.term == nil && page.elections.last?.at == "2027-01-15T08:03:18.100Z")
+    }
+
+    @Test func oneLogSpeaksOnlyForItsMember() async throws {
+        var night = Night(outage: 20_000, killer: nil)
+        night.campaignInVain(2)
+        let page = try await report([night.logs[2]]).document
+        let expected =
+            "cp3 has had no leader since 08:03:20. It asked \(Night.ids[0]) and \(Night.ids[1]) for votes 10 times, "
+            + "and neither answered. It is cut off, or both are down."
+        #expect(page.summary.hasPrefix(expected), "\(page.summary)")
+        #expect(page.elections.allSatisfy { $0.term != nil })
+    }
+
+    @Test(arguments: [false, true]) func thePeersShowWhetherTheyRan(didRun: Bool) async throws {
+        var night = Night(outage: 20_000, killer: nil)
+        for peer in 0..<2 {
+            night.stream(peer, from: 2, at: 130_100)
+            if didRun { night.stream(peer, from: 2, at: 203_900, error: "i/o timeout") }
+            night.stream(peer, from: 2, at: 215_000)
+        }
+        night.campaignInVain(2)
+        night.log(2, 215_100, "raft.node: \(Night.ids[2]) elected leader \(Night.ids[1]) at term 3")
+        let gap = try #require(await report(night.logs).document.withoutLeader.last)
+        #expect(gap.from == "2027-01-15T08:03:20.100Z" && gap.until != nil)
+        #expect(gap.member == (didRun ? "cp3" : nil) && gap.othersLeader == (didRun ? "cp2" : nil))
+        #expect(gap.silent == (didRun ? [] : ["cp1", "cp2"]))
+    }
+
+    @Test func logsThatWereCopiedEarlierProveNoOutage() async throws {
+        var night = Night(outage: 20_000, killer: nil)
+        for peer in 0..<2 { night.stream(peer, from: 2, at: 130_100) }
+        night.campaignInVain(2)
+        let open = try await report(night.logs).document
+        #expect(open.summary.hasPrefix("If these logs are complete") && open.elections.last?.term == 3)
+        night.log(2, 215_100, "raft.node: \(Night.ids[2]) elected leader \(Night.ids[1]) at term 3")
+        #expect(try await report(night.logs).document.withoutLeader.map(\.member) == ["cp3"])
+    }
+
+    @Test(arguments: [[0, 1, 2], [1]]) func theMemberThatDeposedTheLeaderIsNamed(logs: [Int]) async throws {
+        var night = Night(outage: 20_000, killer: nil)
+        let (leader, follower) = (Night.ids[1], Night.ids[2])
+        for term in 4...9 { night.log(2, 190_100 + 1_500 * term, "\(follower) became candidate at term \(term)") }
+        let message = "received a MsgAppResp message with higher term from \(follower) [term: 9]"
+        night.log(1, 204_100, "\(leader) [term: 3] \(message)")
+        night.log(1, 204_101, "\(leader) became follower at term 9")
+        night.log(1, 204_102, "raft.node: \(leader) lost leader \(leader) at term 9")
+        night.elect(1, at: 205_100, term: 10)
+        let cause = try await report(logs.map { night.logs[$0] }).document.elections.last?.cause
+        #expect(cause == "\(logs.count == 1 ? follower : "cp3") deposed cp2 with term 9, which --pre-vote prevents")
+    }
+
+    @Test func aLongCrashLoopKeepsTheEndOfTheRunBeforeIt() {
+        var runs = RunLog()
+        let end = Moment(milliseconds: 1_800_000_000_000)
+        runs.add(end)
+        for attempt in 1...15_000 as ClosedRange<Int64> {
+            let start = end.later(by: .milliseconds(5_000 * attempt))
+            runs.addStart(at: start)
+            for line in 0..<10 as Range<Int64> { runs.add(start.later(by: .milliseconds(line))) }
+        }
+        #expect(runs.lastLines == [end])
+    }
+
+    @Test func aPasteKeepsItsYearAndItsErrorAndGetsNoFalseName() async throws {
+        let id = Night.ids[0]
+        let lines = [
+            "remaining ticks: 3) raft2021/03/04 05:06:07 INFO: \(id) became follower at term 3",
+            "Mar 04 05:06:08 cp1 etcd[7]: raft2021/03/04 05:06:08 INFO: \(id) became follower at term 4",
+            #"Mar 04 05:06:09 cp1 k3s[7]: {"level":"warn","ts":"2021-03-04T05:06:09.1Z","msg":"failed to apply "#
+                + #"request","error":"etcdserver: no space"}"#,
+        ]
+        let page = try await report([lines])
+        #expect(page.document.logs.map(\.name) == ["cp1"] && page.document.logs[0].until?.hasPrefix("2021") == true)
+        #expect(page.report.markdown.contains("etcdserver: no space"))
     }
 
     @Test func theElectionsOfOurOwnEngineAreRead() async throws {

@@ -9,8 +9,9 @@ package struct LoggedPast: Sendable {
     package let history: ElectionHistory
     /// All of them, oldest first.
     package let elections: [Election]
-    /// A member has lost its leader, and no log shows a new one.
-    package let unfinished: Election?
+    /// Oldest first.
+    package let gaps: [LeaderGap]
+    package let voters: [MemberID]
     /// Oldest first.
     package let absences: [LoggedAbsence]
     /// The lines about trouble that neither an election nor an absence quotes, oldest first.
@@ -28,11 +29,18 @@ package struct LoggedPast: Sendable {
         }
         history = knowledge.elections
         elections = byTerm.values.sorted { $0.term < $1.term }
-        // A step-down is a warning, and the election after it is not.
-        unfinished = logs.contains(where: \.coverage.hasInfoLines) ? Self.unfinished(in: history.evidence) : nil
         absences = Self.absences(in: entries)
-        let ofElections = (elections + [unfinished].compactMap(\.self)).compactMap(\.record.quote)
-        let quotes = Set(ofElections + absences.compactMap(\.quote))
+        let removed = Set(entries.filter { $0.remark?.kind == .removed }.map(\.node))
+        voters = history.evidence.voters.filter { !removed.contains($0) }.sorted()
+        // A step-down is a warning, and the election after it is not.
+        let complete = Set(logs.filter(\.coverage.hasInfoLines).compactMap(\.coverage.member))
+        // Logs without a list may name fewer voters than there are.
+        let listed = logs.map(\.voters.count).max() ?? 0
+        let isKnown = listed > 0 || complete.isSuperset(of: voters)
+        let blockingCount = listed == 1 ? 1 : isKnown ? max(2, (voters.count + 1) / 2) : .max
+        let lines = entries.filter { complete.contains($0.writer) }
+        gaps = LeaderTimeline(lines, absences: absences, voters: voters, blockingCount: blockingCount).gaps
+        let quotes = Set(elections.compactMap(\.record.quote) + absences.compactMap(\.quote))
         otherRemarks = entries.compactMap(\.remark)
             .filter { $0.line.writer == $0.node && !quotes.contains($0.line) && isNews($0) }.map(\.line)
     }
@@ -80,29 +88,15 @@ package struct LoggedPast: Sendable {
         return all.sorted { ($0.began.upperBound, $0.member) < ($1.began.upperBound, $1.member) }
     }
 
-    private static func unfinished(in evidence: ElectionEvidence) -> Election? {
-        let all = evidence.events.filter { event in
-            switch event.kind {
-            case .leaderChanged, .elected, .steppedDown, .transferStarted: true
-            default: event.isCampaign
-            }
-        }
-        func hasLeader(_ news: RaftEvent) -> Bool {
-            if case .leaderChanged(let leader) = news.kind { leader != .none } else { news.isVictory }
-        }
-        guard let news = all.last, let end = evidence.events.last?.at, !hasLeader(news) else { return nil }
-        // One member that is cut off, or is of another cluster, campaigns while the others have a leader.
-        let newest = Dictionary(all.map { ($0.writer, $0) }) { _, later in later }
-        let ended = Set(LoggedAbsence.all(in: evidence.remarks).filter { $0.until == nil }.map(\.member))
-        let led = newest.filter { hasLeader($0.value) && !ended.contains($0.key) }
-        if led.count > 1, let leader = evidence.leaders.last, led[leader.id] != nil,
-            2 * led.count >= evidence.voters.count
-        {
-            return nil
-        }
-        let record =
+    /// The election that the cluster's last gap waits for. nil: it has a leader, as far as the logs prove.
+    package var unfinished: Election? {
+        guard let gap = gaps.last(where: { $0.member == nil }), gap.until == nil, gap.isCertain else { return nil }
+        let (evidence, end) = (history.evidence, history.clock)
+        var record =
             evidence.record(of: nil, at: end)
-            ?? ElectionRecord(previous: nil, fromTerm: nil, leader: nil, term: news.term, lostAt: news.at)
+            ?? ElectionRecord(previous: nil, fromTerm: nil, leader: nil, term: 0, lostAt: gap.from)
+        (record.lostAt, record.lostAfter) = (gap.from, nil)
+        if gap.down.count > 1, 2 * gap.down.count >= voters.count { record.cause = .majorityLost(gap.down.sorted()) }
         return ElectionStory(record, evidence, lanes: [], timers: [:], now: end).election(number: 0, outside: [])
     }
 }
