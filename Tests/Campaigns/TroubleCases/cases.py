@@ -169,10 +169,16 @@ def draw_nodes(case: Case, random: Random) -> list[int]:
 
 
 def generate_outage(seed: int) -> Case:
-    """All members are killed, and later all nodes lose power; see outage.py."""
+    """All members are killed, and all nodes lose power. Two episodes with other faults follow; see outage.py."""
     random = Random(seed)
-    killed = {"kind": "all-killed", "seconds": 8 + random.below(8), "how": random.pick(["signal", "oom-kill"])}
-    faults = [killed, {"kind": "power-loss", "seconds": 8 + random.below(8)}]
+    killed = {"kind": "all-killed", "seconds": 5 + random.below(4), "how": random.pick(["signal", "oom-kill"])}
+    faults = [killed, {"kind": "power-loss", "seconds": 5 + random.below(4)}]
+    for episode in (0, 1):
+        first = random.below(3)
+        for member in [first, (first + 1 + random.below(2)) % 3][: 1 + random.below(2)]:
+            kind, how = random.pick(["down", "hang", "cut-off"]), random.pick(["drop", "reset"])
+            timing = {"episode": episode, "after_seconds": random.pick([0, 3])}
+            faults.append({"kind": kind, "member": member, "how": how, **timing})
     return Case(seed, "etcd", 3, 0, tls=True, busy=True, endpoints="all", faults=faults, nodes=[0, 1, 2], layout="unit")
 
 

@@ -25,7 +25,7 @@ DESCRIPTION = """Builds clusters of etcd and of our engine, applies generated fa
 and kills the members that "may fail". Each seed runs in its own namespaces, so it needs root, except for --list.
 The outlets start after the faults, and in many cases of etcd they attach through ssh://.
 
-With --outages all members of etcd stop for a known time, and `report --logs` must find it in their real journals.
+With --outages it kills, pauses and cuts members of etcd. `report --logs` must be true for each subset of their logs.
 
 With --nights it plays a series of faults and loads beside `record`, and scores the causes that `report` names.
 Nights also need the cpu controller of cgroup v1.
@@ -48,7 +48,8 @@ It is 2 if the campaign cannot begin."""
 # etcd through ssh: down with three nodes named (52), cut-off (101), split (86), the only member damaged (59).
 # etcd directly: old-data (77), expired peer certificates (29).
 CI_SEEDS = [9, 52, 101, 86, 59, 77, 29, 20, 14]
-CI_OUTAGES = [1]
+# A follower deposes the leader, and then the quorum is lost.
+CI_OUTAGES = [22]
 # No generated fault makes a call or a disk slow. With these levels, a busy machine raises no alert either.
 CI_ALERT_LEVELS = "call=1m,disk=1m,network=1m"
 # A case mostly waits. With more of them, the outlets run into their timeouts.
@@ -77,7 +78,7 @@ def parse_arguments() -> argparse.Namespace:
     seeds.add_argument("--seed", dest="seeds", type=positive, nargs=1, metavar="N", help="one seed")
     seeds.add_argument("--seeds", type=seed_range, metavar="A-B", help="a range of seeds")
     seeds.add_argument("--ci", dest="seeds", action="store_const", const=CI_SEEDS, help="fixed seeds and one outage")
-    seeds.add_argument("--outages", type=seed_range, metavar="A-B", help="a range of seeds with two outages each")
+    seeds.add_argument("--outages", type=seed_range, metavar="A-B", help="a range of seeds for report --logs")
     seeds.add_argument("--nights", type=seed_range, metavar="A-B", help="a range of nights")
     seeds.add_argument("--failovers", type=seed_range, metavar="A-B", help="a range of seeds with three failovers each")
     seeds.add_argument("--score", type=Path, metavar="DIR", help="score the seeds that --keep left in DIR again")

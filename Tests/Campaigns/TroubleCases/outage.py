@@ -1,21 +1,23 @@
-"""Stops all members for a known time, twice, and checks `report --logs` on their real journals.
+"""Checks `report --logs` on the real journals of three members.
 
-The first time, the processes are killed and systemd logs that. The second time, the nodes lose power and reboot.
+All of them stop twice: the processes are killed and systemd logs that, and then the nodes lose power and reboot.
+Two episodes with faults of one or two members follow. The second one lasts until the logs are taken.
 """
 
 import json
 import subprocess
 import time
-from dataclasses import dataclass
-from datetime import datetime
-from typing import Any
+from dataclasses import asdict, dataclass
+from itertools import combinations
 
 from harness.errors import SetupError
 from harness.waiting import concurrently, require, sleep_until
 
-from . import network
+from . import episodes, laws, network
 from .cases import Fault
 from .cluster import Cluster
+from .episodes import Harm, Truth
+from .laws import SLACK_SECONDS, Report, unix_time
 from .nodes.members import UnitMember
 from .outlets import LIMIT_SECONDS
 from .programs import Programs
@@ -23,11 +25,9 @@ from .result import Result
 from .sandbox import LOGS
 from .words import SUPERVISOR_LINES
 
-Report = dict[str, Any]
-
-# A stated time may differ by this much from the measured one. journalctl's default form has only whole seconds.
-SLACK_SECONDS = 2
 FORMS = ("short", "json")
+# Every second seed runs without pre-votes, as etcd 3.4 does by default.
+PRE_VOTE_PERIOD = 2
 
 
 @dataclass(frozen=True)
@@ -49,8 +49,47 @@ class Outage:
 
 
 def run(cluster: Cluster, programs: Programs) -> Result:
+    case = cluster.case
+    for member in cluster.members:
+        member.flags.append(f"--pre-vote={str(case.seed % PRE_VOTE_PERIOD != 0).lower()}")
     cluster.found()
-    outages = [play(cluster, fault) for fault in cluster.case.faults]
+    outages = [play(cluster, fault) for fault in case.faults_of("all-killed", "power-loss")]
+    result = Result(case)
+    result.score.false_statements += check_outages(cluster, programs, outages)
+    truth = Truth([[Harm(each.name, "down", o.stopping, o.starting) for each in cluster.members] for o in outages])
+    episodes.start_writers(cluster, truth)
+    for episode in (0, 1):
+        faults = [fault for fault in case.faults if fault.get("episode") == episode]
+        truth.episodes.append(episodes.play(cluster, faults, heals=episode == 0))
+    truth.end = time.time()
+    cluster.closing.set()
+    (LOGS / "truth.json").write_text(json.dumps(asdict(truth)))
+    result.score.false_statements += check_laws(cluster, programs, truth)
+    return result
+
+
+def check_laws(cluster: Cluster, programs: Programs, truth: Truth) -> list[str]:
+    """A container's log has no lines of a supervisor, so the journals are also read without them."""
+    forms = {"journal": [export(member, "all", ["--output=short-iso-precise"]) for member in cluster.members]}
+    forms["plain"] = [export(member, "plain", ["--output=cat", '--grep=^{"level"']) for member in cluster.members]
+    found = []
+    for form, logs in forms.items():
+        subsets = [subset for size in (1, 2, 3) for subset in combinations(logs, size)]
+        labels = {subset: "-".join([form, *(log.partition("=")[0] for log in subset)]) for subset in subsets}
+        reports = {subset: read_report(programs, labels[subset], list(subset)) for subset in subsets}
+        whole = reports[subsets[-1]]
+        if whole != read_report(programs, f"{form}-backwards", logs[::-1]):
+            found.append(f"report on {form}: it changes with the order of the logs")
+        found += [f"report on {form}: {text}" for text in laws.omissions(whole, truth)]
+        for subset, report in reports.items():
+            found += [f"report on {labels[subset]}: {text}" for text in laws.false_statements(report, truth)]
+            for larger in (other for other in subsets if set(subset) < set(other)):
+                lost = laws.lost_facts(report, reports[larger], truth)
+                found += [f"report on {labels[larger]} lacks a fact of {labels[subset]}: {text}" for text in lost]
+    return found
+
+
+def check_outages(cluster: Cluster, programs: Programs, outages: list[Outage]) -> list[str]:
     require(lambda: all(has_logged_starts(member, len(outages) + 1) for member in cluster.members), "the journals")
     for member in cluster.members:
         if len(member.machine.journal("--quiet", "--list-boots").splitlines()) != 2:
@@ -60,8 +99,7 @@ def run(cluster: Cluster, programs: Programs) -> Result:
         sources[form] = [export(member, form, [f"--output={form}"]) for member in cluster.members]
         reverse = [f"--output={form}", "--reverse"]
         sources[f"{form}-reversed"] = [export(member, f"{form}-reversed", reverse) for member in cluster.members]
-    result = Result(cluster.case)
-    found = result.score.false_statements
+    found = []
     reports = {}
     for label, logs in sources.items():
         try:
@@ -74,7 +112,7 @@ def run(cluster: Cluster, programs: Programs) -> Result:
     for form in FORMS:
         if essence(reports.get(form, {})) != essence(reports.get(f"{form}-reversed", {})):
             found.append(f"report on {form}: it changes with journalctl --reverse")
-    return result
+    return found
 
 
 def play(cluster: Cluster, fault: Fault) -> Outage:
@@ -114,10 +152,6 @@ def read_report(programs: Programs, label: str, logs: list[str]) -> Report:
         streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": errors}
         subprocess.run(command, timeout=LIMIT_SECONDS, check=True, **streams)
     return json.loads(path.read_text())
-
-
-def unix_time(text: str) -> float:
-    return datetime.fromisoformat(text).timestamp()
 
 
 def is_about(absence: dict[str, str], outage: Outage) -> bool:
