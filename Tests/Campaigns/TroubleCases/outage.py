@@ -13,7 +13,7 @@ from itertools import combinations
 from harness.errors import SetupError
 from harness.waiting import concurrently, require, sleep_until
 
-from . import episodes, laws, network
+from . import episodes, log_laws, network
 from .cases import Fault
 from .cluster import Cluster
 from .episodes import Harm, Truth
@@ -80,11 +80,11 @@ def check_laws(cluster: Cluster, programs: Programs, truth: Truth) -> list[str]:
         whole = reports[subsets[-1]]
         if whole != read_report(programs, f"{form}-backwards", logs[::-1]):
             found.append(f"report on {form}: it changes with the order of the logs")
-        found += [f"report on {form}: {text}" for text in laws.omissions(whole, truth)]
+        found += [f"report on {form}: {text}" for text in log_laws.omissions(whole, truth)]
         for subset, report in reports.items():
-            found += [f"report on {labels[subset]}: {text}" for text in laws.false_statements(report, truth)]
+            found += [f"report on {labels[subset]}: {text}" for text in log_laws.false_statements(report, truth)]
             for larger in (other for other in subsets if set(subset) < set(other)):
-                lost = laws.lost_facts(report, reports[larger], truth)
+                lost = log_laws.lost_facts(report, reports[larger], truth)
                 found += [f"report on {labels[larger]} lacks a fact of {labels[subset]}: {text}" for text in lost]
     return found
 
