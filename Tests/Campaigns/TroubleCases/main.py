@@ -6,7 +6,7 @@ import os
 import signal
 import sys
 import time
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
 
 from harness.errors import SetupError
@@ -16,7 +16,6 @@ from .campaign import run_cases
 from .cases import Case, generate, generate_outage
 from .failovers import command as failovers
 from .nights import command as nights
-from .nodes import ssh
 from .programs import find_programs
 from .trial import ALERT_LEVELS
 
@@ -45,9 +44,9 @@ EXAMPLES = """examples:
 The exit status is 1 if a seed fails or cannot be set up, or if the nights or failovers miss a target.
 It is 2 if the campaign cannot begin."""
 # The slowest come first. Our engine: hang and down (9), no fault (20), unreachable (14).
-# etcd through ssh: down with three nodes named (52), cut-off (101), split (86), the only member damaged (59).
+# etcd through ssh: cut-off (101), split (86), the only member damaged (59), and the four kinds from 10001 on.
 # etcd directly: old-data (77), expired peer certificates (29).
-CI_SEEDS = [9, 52, 101, 86, 59, 77, 29, 20, 14]
+CI_SEEDS = [9, 10032, 10013, 10030, 10019, 101, 86, 59, 77, 29, 20, 14]
 # A follower deposes the leader, and then the quorum is lost.
 CI_OUTAGES = [22]
 # No generated fault makes a call or a disk slow. With these levels, a busy machine raises no alert either.
@@ -117,8 +116,6 @@ def run_campaign(arguments: argparse.Namespace) -> int:
         raise SetupError("network namespaces need root. Run it with sudo; the members run as an ordinary user.")
     programs = find_programs(arguments.quarterdeck, arguments.etcd)
     cases = chosen_cases(arguments)
-    if any(case.nodes for case in cases):
-        programs = replace(programs, openssh=ssh.find_server())
     keep = arguments.keep.resolve() if arguments.keep else None
     started = time.monotonic()
     results = []

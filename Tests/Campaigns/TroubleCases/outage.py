@@ -17,7 +17,7 @@ from . import episodes, log_laws, network
 from .cases import Fault
 from .cluster import Cluster
 from .episodes import Harm, Truth
-from .laws import SLACK_SECONDS, Report, unix_time
+from .log_laws import SLACK_SECONDS, Report, unix_time
 from .nodes.members import UnitMember
 from .outlets import LIMIT_SECONDS
 from .programs import Programs
