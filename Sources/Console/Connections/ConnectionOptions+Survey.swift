@@ -37,6 +37,7 @@ extension ConnectionOptions {
             member.dataDirectory = configured.dataDirectory
             member.hasNode = configured.hasNode
             member.isPod = configured.isStaticPod
+            if configured.forcesNewCluster { member.forcesNewCluster = true }
             member.inspection = configured.inspection
             survey.members.append(member)
             endpoints[member.name] = endpoints[member.name] ?? configured.endpoints.first

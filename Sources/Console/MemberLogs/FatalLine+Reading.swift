@@ -62,8 +62,8 @@ extension FatalLine {
 extension LogLine {
     package var isStackTrace: Bool { text.hasPrefix("goroutine ") }
     package var isPanic: Bool { text.hasPrefix("panic: ") || text.hasPrefix("fatal error: fault") }
-    /// The process of an attached member wrote it, and not its supervisor or Go's runtime.
-    package var isMembersOwn: Bool { source != nil && part != "process" }
+    /// The process of an attached member wrote it, and not its supervisor, Go's runtime or this console.
+    package var isMembersOwn: Bool { source != nil && !["process", "console", "service", "shop"].contains(part) }
     /// The member has started successfully, which makes earlier fatal lines obsolete.
     package var isReady: Bool { RunLog.ready.contains(where: text.hasPrefix) }
     /// The member has loaded its data. It may wait for a quorum now.

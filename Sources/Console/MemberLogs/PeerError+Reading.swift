@@ -1,9 +1,10 @@
 import QuarterdeckModel
 
 extension PeerError {
-    /// Any trouble causes lines with these words, so they do not lead to its cause.
+    /// Any trouble or any client causes lines with these words, so they do not lead to a cause.
     private static let symptoms = [
         "deadline exceeded", "canceled", "timed out", "took too long", "no leader", "leader changed", "error=EOF",
+        "on client endpoint",
     ]
     private static let rejection = "rejected connection"
 

@@ -35,6 +35,13 @@ import Testing
         #expect(kept?.cause == .dataDamaged)
     }
 
+    @Test func aNoteOfTheConsoleIsNotALaterRun() {
+        var tracker = Self.tracker([(0, Self.damage)])
+        let note = LogLine(at: Self.at(60), node: 0, level: .info, part: "console", text: "2 files", source: "cp1")
+        tracker.add(note, at: note.at)
+        #expect(tracker.line(of: nil, named: "cp1", Self.down)?.cause == .dataDamaged)
+    }
+
     @Test func aFatalLineStaysWhileTheNextStartHasOnlyBegun() {
         let tracker = Self.tracker([(0, Self.damage), (20, Self.start)])
         #expect(tracker.line(of: nil, named: "cp1", Self.down)?.cause == .dataDamaged)

@@ -129,7 +129,7 @@ import Testing
         bench.cluster.trouble.faults = [Fault(kind: "expired", members: [0, 1, 2], port: "client", link: link)]
         bench.run(seconds: 15)
         let subject = link == nil ? "m0's certificate" : "m0's intermediate certificate \"i\""
-        #expect(bench.health.status == .critical && bench.health.sentence == "\(subject) has expired.")
+        #expect(bench.health.status == .critical && bench.health.worstCause == "\(subject) has expired.")
         #expect(bench.health.claims.first { $0.kind == .service }?.state == .fails)
         bench.cluster.trouble.faults = []
         bench.run(seconds: 4)
@@ -140,7 +140,7 @@ import Testing
         let bench = console()
         bench.cluster.openFiles = 961
         bench.run(seconds: 15)
-        #expect(bench.health.sentence.hasPrefix("m0 has 961 of 1,024 files open."))
+        #expect(bench.health.worstCause.hasPrefix("m0 has 961 of 1,024 files open."))
         #expect(bench.health.claims.first { $0.kind == .room }?.state == .fails)
         (bench.cluster.openFiles, bench.cluster.keepsConnections) = (1_024, true)
         bench.run(seconds: 25)
@@ -167,7 +167,7 @@ import Testing
                 }
             }
             let health = bench.inspect()
-            #expect(health.sentence.hasPrefix("m2's peer certificate \(words)") && health.mayFail.isEmpty)
+            #expect(health.worstCause.hasPrefix("m2's peer certificate \(words)") && health.mayFail.isEmpty)
         }
     }
 
@@ -194,7 +194,7 @@ import Testing
         let bench = console(TroubleCase(login: "root"))
         bench.cluster.rejectsTokens = [2]
         bench.run(seconds: 120)
-        #expect(bench.health.sentence.hasPrefix("m2 rejects the token of a login"))
+        #expect(bench.health.worstCause.hasPrefix("m2 rejects the token of a login"))
         #expect(bench.sent.count { $0 == .login } <= 8)
     }
 

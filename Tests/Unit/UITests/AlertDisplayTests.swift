@@ -21,7 +21,7 @@ import Testing
             .slowFsync, .critical, subject: "n1", since: session.model.now, reason: "n1's disk is slow.",
             remedy: "Give it another one.")
         session.tell(.alerts(AlertNews(active: [alert], began: [alert])))
-        #expect(session.screen.contains("✕ n1's disk is slow. Give it another one."))
+        #expect(session.screen.contains("✕ Has a quorum: n1, n2 and n3. n1's disk is slow. Give it another one."))
         session.tell(.alerts(AlertNews(active: [], ended: [alert])))
         #expect(!session.screen.contains("n1's disk is slow"))
     }

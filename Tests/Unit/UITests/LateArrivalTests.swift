@@ -107,6 +107,14 @@ import Testing
         )
     }
 
+    @Test func aForgottenForceNewClusterIsNotHealthy() {
+        var cluster = Self.cluster(nodes: [1], silent: [])
+        cluster.survey?.members[0].forcesNewCluster = true
+        let health = cluster.health(at: Self.now)
+        #expect(health.status == .warning && health.sentence.contains("cp1 has --force-new-cluster in its settings"))
+        #expect(health.claims.first { $0.kind == .restart }?.state == .fails)
+    }
+
     @Test func aMemberThatRespondsIsNotCalledUnjoined() {
         var cluster = Self.cluster(nodes: [1], silent: [])
         cluster.members[1].clientURLs = []
@@ -145,7 +153,8 @@ import Testing
         cluster.members[0].loggedTrouble = LoggedTrouble()
         cluster.members[0].loggedTrouble?.peerError = PeerError(.clusterID, text: "cluster ID mismatch", at: Self.now)
         let problem = cluster.problems(at: Self.now).first { $0.kind == .notStarted(4) }
-        #expect(problem?.cause.contains("cluster ID mismatch") == true && problem?.remedy.hasPrefix("Stop 4") == true)
+        #expect(
+            problem?.cause.contains("cluster ID mismatch") == true && problem?.remedy.hasPrefix("Start 4 anew") == true)
     }
 
     @Test func aPodThatIsDownLeadsToKubelet() {

@@ -108,8 +108,8 @@ struct IdentityChecks: Sendable {
             return !members.contains { $0.known.advertises(probed.endpoint) }
         }
         guard let reason = strays.first.flatMap({ $0.silence?.reason ?? $0.refusal }) else { return }
-        let uncovered = members.count { member in
-            !given.contains { owners[$0] == member.id || member.known.advertises($0) }
+        let uncovered = directory.members.count { member in
+            !given.contains { owners[$0] == member.id || member.advertises($0) }
         }
         let places = Format.list(strays.map(\.endpoint.text))
         let silence = "\(places) \(strays.count == 1 ? "does" : "do") not answer"

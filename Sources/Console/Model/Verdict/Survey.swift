@@ -52,6 +52,8 @@ package struct ExpectedMember: Hashable, Codable, Sendable {
     package var hasNode = false
     /// kubelet starts it.
     package var isPod = false
+    /// True: its settings have `--force-new-cluster`.
+    package var forcesNewCluster: Bool?
     /// A command line that shows the state of its process. nil: its node was not read.
     package var inspection: String?
     package var presence = Presence.starting

@@ -123,7 +123,7 @@ struct LogTracker: Sendable {
         let isOneEnd = at.since(oldAt).magnitude < (new.isSupervisors == old.isSupervisors ? crashLength : exitDelay)
         guard isOneEnd else { return at > oldAt }
         func rank(_ line: FatalLine) -> Int {
-            guard line.isSupervisors else { return line.cause == nil ? 2 : 4 }
+            guard line.isSupervisors else { return line.cause == nil || line.cause == .panic ? 2 : 4 }
             return line.cause == .outOfMemory ? 3 : 1
         }
         return rank(new) > rank(old)

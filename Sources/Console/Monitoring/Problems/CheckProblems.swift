@@ -106,8 +106,10 @@ struct CheckProblems {
             return problem(.warning, witness, remedy: isOutOfFiles ? Self.leakRemedy : "")
         case .progress, .restarts: return problem(.warning)
         case .links:
-            let exact = Advice(cluster, verdict).linkRepair(of: check.members.compactMap { verdict[$0] })
-            return problem(.warning, "The next election may fail.", remedy: exact ?? "")
+            let (advice, pair) = (Advice(cluster, verdict), check.members.compactMap { verdict[$0] })
+            var result = problem(.warning, "The next election may fail.", remedy: advice.linkRepair(of: pair) ?? "")
+            result.quote([advice.peerQuote(of: pair)].compactMap(\.self))
+            return result
         case .clientCertificates:
             let remedy = "Issue it again from an authority that the clients trust, with its address and serverAuth."
             return problem(.warning, "The next connection of a client may fail.", remedy: remedy)

@@ -12,14 +12,26 @@ extension Inspection {
         // A learner that was added in this console is waited for, and costs nothing.
         let isExcused = cluster.checks?.list.contains { $0.members == [member.id] } == true && !member.isVoter
         let counts = member.isVoter ? " It counts as a voter already." : ""
+        let urls = Format.list(cluster.members.first { $0.id == member.id }?.peerURLs ?? [])
         let stranger = mismatchWitnesses.isEmpty ? "" : " It runs with another cluster ID."
         let problem = Problem(
             .notStarted(member.id), isExcused ? .note : .warning, subject: member.name,
-            cause: "\(member.name) was added and has not joined.\(counts)\(stranger)", remedy: advice.joining([member]))
+            cause:
+                "\(member.name) was added and has not joined\(urls.isEmpty ? "" : " (\(urls))").\(counts)\(stranger)",
+            remedy: advice.joining([member]))
         return quoting([member], in: problem)
     }
 
-    var strays: [Problem] { [foreignPeer ?? restoredAlone, formerMember].compactMap(\.self) }
+    var strays: [Problem] { [forcedCluster, foreignPeer ?? restoredAlone, formerMembers].compactMap(\.self) }
+
+    private var forcedCluster: Problem? {
+        guard let name = cluster.survey?.members.first(where: { $0.forcesNewCluster == true })?.name else { return nil }
+        return Problem(
+            .check(.restarts, cluster.members.filter { $0.name == name }.map(\.id)), .warning, subject: name,
+            cause: "\(name) has --force-new-cluster in its settings. Each start removes all other members.",
+            remedy:
+                "Take that flag out before you add a member. Then attach again, so that the console reads them anew.")
+    }
 
     /// Requests from another cluster that no probe has found.
     private var foreignPeer: Problem? {
@@ -56,26 +68,27 @@ extension Inspection {
                 + "etcdctl member update \(Format.hex(member.id)) --peer-urls \(own)")
     }
 
-    private var formerMember: Problem? {
-        guard let expected = cluster.formerMember else { return nil }
-        let listed = names(cluster.members.map(\.name))
+    private var formerMembers: Problem? {
+        let former = cluster.formerMembers
+        guard let first = former.first else { return nil }
+        let fact = former.count == 1 ? "does not answer, and is not a member" : "do not answer, and are not members"
         let problem = Problem(
-            .check(.endpoints, []), .warning, subject: expected.name, since: expected.presence.since,
-            cause: "\(expected.name) does not answer, and is not a member: the cluster has only \(listed).",
-            remedy: "If it should be one, add it (A in Members), and start it with an empty data directory. "
+            .check(.endpoints, []), .warning, subject: names(former.map(\.name)), since: first.presence.since,
+            cause: "\(names(former.map(\.name))) \(fact): the cluster has only \(names(cluster.members.map(\.name))).",
+            remedy: "If \(first.name) should be one, add it (A in Members), and start it with an empty data directory. "
                 + "Otherwise remove etcd's settings from its node.")
-        return quoting([MemberVerdict(expected, at: now)], in: problem)
+        return quoting([MemberVerdict(first, at: now)], in: problem)
     }
 }
 
 extension ClusterState {
-    /// A member that does not respond, and that the cluster does not list. The user has named its node, so it is not
-    /// only an old entry in the settings of another.
-    package var formerMember: ExpectedMember? {
+    /// Members that do not respond, and that the cluster does not list. The user has named their nodes, so they are not
+    /// only old entries in the settings of another.
+    package var formerMembers: [ExpectedMember] {
         guard let survey, !survey.nodes.isEmpty, !members.isEmpty, members.allSatisfy({ $0.peerURLs != nil }) else {
-            return nil
+            return []
         }
-        return survey.members.first { expected in
+        return survey.members.filter { expected in
             expected.hasNode && expected.presence.since != nil
                 && !members.contains { expected.isSame(name: $0.name, peerURLs: $0.peerURLs) }
         }

@@ -213,8 +213,9 @@ struct Inspection {
         let mayBeLinks = away.allSatisfy { [.findMachine, .inspect].contains($0.repair) }
         let links = mayBeLinks ? advice.linkRepair(of: verdict.members) ?? "" : ""
         problem.remedy = [links, steps].filter { !$0.isEmpty }.joined(separator: " ")
-        let waiting = away.filter { !$0.hasJoined }.map(\.name)
-        if !waiting.isEmpty { problem.cause += " \(names(waiting)) \(waiting.count == 1 ? "has" : "have") not joined." }
+        for member in cluster.members where away.contains(where: { $0.id == member.id && !$0.hasJoined }) {
+            problem.cause += " \(member.name) has not joined\(member.peerURLs?.first.map { " (\($0))" } ?? "")."
+        }
         return problem
     }
 
@@ -361,7 +362,7 @@ struct Inspection {
 }
 
 extension Problem {
-    fileprivate mutating func quote(_ lines: [String]) {
+    mutating func quote(_ lines: [String]) {
         quotes = lines
         cause = ([cause] + lines).joined(separator: " ")
     }

@@ -160,14 +160,12 @@ package struct Advice {
 
     func joining(_ group: [MemberVerdict]) -> String {
         let names = Format.list(group.map(\.name))
-        let flags = "the flags that Enter shows on its row in Members"
-        let isStale =
-            members.contains { $0.peerError?.cause == .clusterID }
-            || group.contains { [.dataLost, .dataDamaged, .removed].contains($0.fatalLine?.cause) }
-        if isStale { return "Stop \(names), and start it with an empty data directory and \(flags)." }
-        let start =
-            group.contains(where: \.needsRepair) ? "Fix the error that it logged. Start" : "If it does not run, start"
-        let step = linkRepair(of: members) ?? "\(start) \(names) with \(flags)."
+        let start = "Start \(names) anew, as Enter on its row in Members shows."
+        let hasDataFault = group.contains { [.dataLost, .dataDamaged, .removed].contains($0.fatalLine?.cause) }
+        if hasDataFault || members.contains(where: { $0.peerError?.cause == .clusterID }) { return start }
+        let step =
+            group.contains(where: \.needsRepair)
+            ? "Fix the error that it logged. \(start)" : linkRepair(of: members) ?? start
         if verdict.leadership.exists { return "\(step) If it will never join, remove it: D in Members." }
         guard voters.count(where: \.hasJoined) <= voters.count / 2, let survivor = voters.first(where: \.isReached)
         else { return step }

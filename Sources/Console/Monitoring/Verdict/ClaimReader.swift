@@ -118,7 +118,8 @@ extension ClusterState {
         guard verdict.leadership.exists, verdict.quorum.facts.holds,
             verdict.leader.flatMap({ verdict[$0] })?.isMissing != true
         else { return nil }
-        let quorum = verdict.quorum.majority.subtracting(verdict.quorum.proof?.failing ?? [])
+        let behind = (checks?.failures ?? []).filter { $0.topic == .reads || $0.topic == .progress }.flatMap(\.members)
+        let quorum = verdict.quorum.majority.subtracting(behind)
         let names = verdict.members.filter { quorum.contains($0.id) }.map(\.name)
         let hasCommitted = checks?.current(at: now).contains { $0.topic == .commits && $0.state == .holds } == true
         guard names.count >= verdict.quorum.needed else { return hasCommitted ? "Can write." : nil }

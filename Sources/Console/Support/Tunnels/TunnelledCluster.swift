@@ -34,6 +34,7 @@ package struct ConfiguredMember: Sendable {
     /// The settings are its own.
     package var hasNode = false
     package var isStaticPod = false
+    package var forcesNewCluster = false
     /// A command line that shows the state of its process.
     package var inspection: String?
 }

@@ -56,7 +56,7 @@ import Testing
         }
         #expect(verdicts.map { $0.state == .blocked } == (0..<3).map { members.contains($0) })
         #expect(areServing == (0..<3).map { !members.contains($0) })
-        #expect(bench.health.problems.contains { $0.remedy.contains("Check the storage") }, "\(bench.health.problems)")
+        #expect(bench.health.problems.contains { $0.remedy.hasPrefix("Read the log") }, "\(bench.health.problems)")
     }
 
     /// Status responds, the leader keeps its role, and its followers have lost it.

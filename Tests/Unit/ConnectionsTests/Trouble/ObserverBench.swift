@@ -81,3 +81,8 @@ final class ObserverBench {
         return true
     }
 }
+
+extension Health {
+    /// The headline without its words about writes and the quorum.
+    var worstCause: String { problems.first?.cause ?? "" }
+}

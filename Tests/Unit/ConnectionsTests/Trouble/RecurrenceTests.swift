@@ -71,7 +71,7 @@ import Testing
     @Test(arguments: [Observer.Polling.console, .recorder]) func stallsAreCounted(polling: Observer.Polling) {
         let bench: ObserverBench = bench(PeriodicIncident(kind: .diskStall), polling)
         run(bench, until: 105_000)
-        let sentence: String = bench.health.sentence
+        let sentence: String = bench.health.worstCause
         #expect(sentence.hasPrefix("m0's disk stalled 4 times in "))
         #expect(sentence.hasSuffix(" s, for over 2 s."))
     }

@@ -126,7 +126,7 @@ import Testing
 
     @Test func onlyTheFollowersMayFailWhileTheyCannotReachEachOther() {
         let health = Self.check(Fault(kind: "links", how: "drop", level: "packets", cuts: [[1, 2]]))
-        #expect(health.sentence == "m1 and m2 have no connection to each other. The next election may fail.")
+        #expect(health.worstCause == "m1 and m2 have no connection to each other. The next election may fail.")
         #expect(health.mayFail == ["m1", "m2"])
     }
 
@@ -155,7 +155,7 @@ import Testing
     @Test func noAdviceRemovesAMemberWhoseCertificateHasExpired() {
         let faults = [Fault(kind: "expired", members: [0, 1, 2], port: "peer"), Fault(kind: "down", member: 2)]
         let health = ObserverBench(TroubleCase(tls: true, faults: faults)).inspect()
-        #expect(health.sentence == "m0's peer certificate has expired.")
+        #expect(health.worstCause == "m0's peer certificate has expired.")
         #expect(!health.problems.contains { $0.remedy.contains("remove") })
     }
 
@@ -178,7 +178,7 @@ import Testing
         let excused = bench.inspect()
         #expect(excused.status == .ok && excused.sentence.contains("m3 is 7,000 entries behind, after your change"))
         bench.run(seconds: 60)
-        #expect(bench.inspect().sentence == "m3 is 7,000 entries behind.")
+        #expect(bench.inspect().worstCause == "m3 is 7,000 entries behind.")
     }
 
     @Test func aMemberThatCannotCheckALoginYetIsNotBlamedOnTheUser() {

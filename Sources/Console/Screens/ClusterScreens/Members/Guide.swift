@@ -167,6 +167,9 @@ extension Guide {
             .text("All changes of keys and users after the snapshot are lost, and learners must be added again."),
             .text("Stop all members. Copy the snapshot to each machine, and run its command there as etcd's user:"),
         ]
+        if lines.cluster.survey?.members.contains(where: \.isPod) == true {
+            parts.insert(.text("A static pod stops while its manifest is moved out of kubelet's folder."), at: 1)
+        }
         parts += lines.restores.map { Part.command($0) }
         if lines.knowsFounders, lines.usesSurvey {
             parts.append(.text("These members come from the nodes' settings, which may lack one that joined later."))
@@ -178,7 +181,8 @@ extension Guide {
             ]
         }
         parts += [
-            .text("Then start each with its usual flags, and its restored directory as --data-dir."),
+            .text("Move each old data directory away, and the restored one to its path: a pod sees only its volumes."),
+            .text("Then start each member with its usual flags."),
             .text("The raised revision makes clients such as Kubernetes read all keys again."),
         ]
         if !lines.isOwn { parts.append(.text("If --bump-revision is unknown, use etcd's newest patch release.")) }

@@ -25,7 +25,7 @@ struct MemberForm: FormContent {
         if let replaced {
             name = .text("name", screen.shownName(replaced), hint: "--name of the member")
             urls = .text("peer URLs", (replaced.peerURLs ?? []).joined(separator: ","), hint: hint)
-        } else if let former = screen.cluster.formerMember {
+        } else if let former = screen.cluster.formerMembers.first {
             name = .text("name", former.name, hint: "--name of the member", isProposed: true)
             urls = .text("peer URLs", former.peerURLs.joined(separator: ","), hint: hint)
         } else {

@@ -136,7 +136,7 @@ extension Problem {
         // The second sentence only limits the first.
         case .noLeader where subject != nil: (first, rest)
         case .noQuorum, .noLeader, .unseen: quotes.isEmpty ? (rest, first) : nil
-        case .check where isUrgent: (rest, first)
+        case .check where isUrgent: quotes.isEmpty ? (rest, first) : nil
         case .unanswered where !quotes.isEmpty: (first, rest)
         case .unanswered, .loginRefused: (cause, remedy)
         default: nil

@@ -60,7 +60,7 @@ final class KubernetesTunnel: ConnectionRoute {
             let words = Kubectl.command(context: place.context) + ["describe", "pod", "-n", pod.namespace, pod.name]
             return ConfiguredMember(
                 name: pod.memberName, endpoints: member.endpoints, peerURLs: pod.settings.peerURLs, hasNode: true,
-                inspection: words.map(ShellText.word).joined(separator: " "))
+                forcesNewCluster: pod.settings.forcesNewCluster, inspection: words.map(ShellText.word).joined(separator: " "))
         }
         cluster.rootPassword = files[0].rootPassword()
         for (pod, member) in zip(pods, members) {

@@ -130,6 +130,8 @@ package struct EtcdSettings {
 
     var likelyEndpoints: [Endpoint] { otherMembers.flatMap(\.endpoints) }
 
+    var forcesNewCluster: Bool { isOn("force-new-cluster") }
+
     var dataDirectory: String? { path("data-dir") }
 
     /// A port that serves `/metrics` beside the client port, or in its place.

@@ -126,6 +126,7 @@ enum SSHNodes {
             member.dataDirectory = node.etcd.dataDirectory.map { node.files.places($0)[0] }
             member.hasNode = true
             member.isStaticPod = node.etcd.isStaticPod
+            member.forcesNewCluster = node.etcd.forcesNewCluster
             member.inspection = node.inspection
             members.append(member)
         }
