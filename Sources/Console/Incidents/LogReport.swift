@@ -125,7 +125,7 @@ package struct LogReport {
             sentences.append("\(who) \(asks) \(Format.plural(Int64(campaign.count), "time")), and \(answer).")
         }
         if let leader = name(gap.othersLeader) {
-            sentences.append("\(leader) led the others meanwhile, so \(subject) was cut off.")
+            sentences.append("\(leader) led the others during that time, so \(subject) was cut off.")
         } else if gap.member != nil, let campaign = gap.campaigns.first, campaign.responders.isEmpty, campaign.count > 1
         {
             let (it, they) = gap.until == nil ? ("is", "are") : ("was", "were")

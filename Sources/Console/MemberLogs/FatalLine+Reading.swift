@@ -72,8 +72,9 @@ extension LogLine {
     package var isStart: Bool { text.hasPrefix(RunLog.start) }
     /// etcd repeats it every 7 s, until it has had a quorum.
     package var isWaiting: Bool { text.hasPrefix("failed to publish local member") || text.hasPrefix("publish error") }
+    package var isStopSignal: Bool { text.hasPrefix("received signal") }
     /// Whether it decides about the `FatalLine` of its member, or the number of its starts.
-    package var concernsEnding: Bool { isReady || hasLoaded || isStart || FatalLine(self) != nil }
+    package var concernsEnding: Bool { isReady || hasLoaded || isStart || isStopSignal || FatalLine(self) != nil }
     /// The same for all that a live log shows about its member.
     package var concernsState: Bool { concernsEnding || isWaiting || PeerError(self) ?? PeerError(other: self) != nil }
 }

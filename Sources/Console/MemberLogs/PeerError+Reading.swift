@@ -4,7 +4,7 @@ extension PeerError {
     /// Any trouble or any client causes lines with these words, so they do not lead to a cause.
     private static let symptoms = [
         "deadline exceeded", "canceled", "timed out", "took too long", "no leader", "leader changed", "error=EOF",
-        "on client endpoint",
+        "bad record MAC", "request stats", "failed to write status",
     ]
     private static let rejection = "rejected connection"
 
@@ -44,6 +44,7 @@ extension PeerError {
     private static func cause(of error: String) -> Cause {
         func has(_ phrases: String...) -> Bool { phrases.contains { error.contains($0) } }
         if has("x509", "certificate", "does not match") { return .certificate }
+        if has("proxyconnect") { return .proxy }
         return has("lookup ") ? .name : has("dial ") ? .network : .other
     }
 }

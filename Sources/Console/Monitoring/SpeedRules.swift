@@ -250,12 +250,11 @@ struct SpeedRules {
         if !busy.isEmpty { candidates.append(Self.part("storage", of: busy)) }
         let value: String = "is slow (round trip \(Self.text(time)))"
         guard !isKnown, !candidates.isEmpty else {
-            return alert(.slowPeers, of: name, "\(link) \(value)", "Look at the network between the members.")
+            return alert(.slowPeers, of: name, "\(link) \(value)", "")
         }
         isUndecided = isUndecided || lacksProbes
         return alert(
-            .slowMember, of: name, "\(Format.list(candidates + ["the network"], "or")) \(value)",
-            "Look at the members' CPU limits, load and disks first, then at the network between them.")
+            .slowMember, of: name, "\(Format.list(candidates + ["the network"], "or")) \(value)", "")
     }
 
     private func starved(among members: [MemberState], delay: TimeSpan, isSteady: Bool) -> [String] {

@@ -42,6 +42,21 @@ import Testing
         #expect(tracker.line(of: nil, named: "cp1", Self.down)?.cause == .dataDamaged)
     }
 
+    @Test(arguments: [(80, 80), (3_600, nil)] as [(Double, Int?)])
+    func aSignalSoonAfterAStartCountsUntilTheNextRunIsLonger(seconds: Double, expected: Int?) {
+        let signal = #""level":"info","msg":"received signal; shutting down""#
+        let tracker = Self.tracker([(0, Self.start), (seconds, signal), (seconds + 10, Self.start)])
+        let trouble = tracker.trouble(of: nil, named: "cp1")
+        #expect(trouble?.current(at: Self.at(seconds + 100)).shortRun?.seconds == expected)
+        #expect(trouble?.current(at: Self.at(seconds + 200)).shortRun == nil)
+    }
+
+    @Test func aProxyIsNotAClosedPort() {
+        let error = "proxyconnect tcp: dial tcp 10.0.0.1:3128: connect: connection refused"
+        let line = #""level":"warn","msg":"prober detected unhealthy status","error":"\#(error)""#
+        #expect(Self.tracker([(0, line)]).trouble(of: nil, named: "cp1")?.peerError?.cause == .proxy)
+    }
+
     @Test func aFatalLineStaysWhileTheNextStartHasOnlyBegun() {
         let tracker = Self.tracker([(0, Self.damage), (20, Self.start)])
         #expect(tracker.line(of: nil, named: "cp1", Self.down)?.cause == .dataDamaged)

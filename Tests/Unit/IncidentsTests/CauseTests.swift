@@ -140,7 +140,8 @@ import Testing
             (night.cluster.members[0].presence, night.cluster.members[0].role, night.cluster.members[0].startedAt) = (.answers, .follower, night.now)
         }
         let titles = night.history.past(folder: nil).incidents.map(\.title)
-        #expect(titles.count == 1 && titles[0].hasPrefix("n1 has not answered for 2 h"), "\(titles)")
+        #expect(titles.count == 1 && titles[0].hasPrefix("n1 has refused connections"), "\(titles)")
+        #expect(titles[0].contains("for 2 h"))
         #expect(night.cause(at: 4_000) == "process-ended n1")
         #expect(night.report(at: 4_000)["Time line"].contains("03:12:00 to 05:12:10: n1 did not run"))
     }

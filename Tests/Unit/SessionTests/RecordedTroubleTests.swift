@@ -32,13 +32,15 @@ import Testing
 
         let unchecked = health.claims.filter { $0.state == .notChecked }.map(\.kind.rawValue)
         let unexcused = judgement.findings.filter { $0.excuses.isDisjoint(with: unchecked) }.map(\.text)
+        // A cluster whose voter does not respond to the recorder is not known to be healthy.
+        let hasSilentVoter = judgement.case.contains("is unreachable")
         if judgement.isHealthy {
-            #expect(health.status == .ok, context)
+            #expect(health.status == (hasSilentVoter ? .unknown : .ok), context)
         } else if health.status == .ok {
             // A fault without a finding, such as an expired peer certificate, harms the next failover.
             #expect(!judgement.findings.isEmpty && unexcused.isEmpty, context)
         }
-        #expect(health.status != .unknown, context)
+        #expect(health.status != .unknown || hasSilentVoter, context)
         let survived = judgement.failovers.filter(\.value.isEmpty).keys
         #expect(Set(health.mayFail) == Set(survived), context)
     }

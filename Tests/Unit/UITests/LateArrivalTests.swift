@@ -115,6 +115,22 @@ import Testing
         #expect(health.claims.first { $0.kind == .restart }?.state == .fails)
     }
 
+    @Test func aKillLoopIsNotHealthyBetweenTheKills() {
+        var cluster = Self.cluster(nodes: [1], silent: [])
+        cluster.members[0].loggedTrouble = LoggedTrouble()
+        cluster.members[0].loggedTrouble?.shortRun = .init(seconds: 80, until: Self.now)
+        #expect(cluster.problems(at: Self.now).first?.remedy.contains("liveness probe") == true)
+    }
+
+    @Test func onlyTheHashesNameTheMemberWithBadData() {
+        var cluster = Self.cluster(nodes: [1], silent: [])
+        cluster.alarms = [.init(member: "cp3", kind: "CORRUPT", id: 3)]
+        #expect(cluster.problems(at: Self.now)[0].cause.hasSuffix("The members' data differ (CORRUPT)."))
+        cluster.checks = ClusterChecks(
+            at: Self.now, list: [Check(.hashes, .fails, [1], "", at: Self.now)], certificates: [])
+        #expect(cluster.problems(at: Self.now)[0].cause.contains("The data of cp1 differ"))
+    }
+
     @Test func aMemberThatRespondsIsNotCalledUnjoined() {
         var cluster = Self.cluster(nodes: [1], silent: [])
         cluster.members[1].clientURLs = []

@@ -80,7 +80,7 @@ extension Sample {
             #expect(!screen.contains("no quorum") && !screen.contains("no leader") && !screen.contains("writes wait") && !screen.contains("✕ down"), "\(screen)")
             #expect(screen.contains("♛ n3"), "the header names the leader")
         }
-        #expect(session.model.problems.map(\.cause) == ["n2 and n3 cannot be reached from here (cannot resolve n2.etcd). A majority works, since there is a leader."])
+        #expect(session.model.problems.map(\.cause) == ["n2 and n3 cannot be reached from this machine (cannot resolve n2.etcd). A majority works, since there is a leader."])
         #expect(session.model.quorumFacts().holds)
         #expect(session.model.elections.pending == nil)
         let now = session.model.now
@@ -201,8 +201,8 @@ extension Sample {
 
     @Test(arguments: [
         ("≠●● 2/3", "n1 is isolated from the others (it has no leader, and they have one). " + outlook),
-        ("‖●● 2/3", "n1 has not answered for 12 s, and n3 receives nothing from it. " + outlook),
-        ("✕●● 2/3", "n1 has not answered for 12 s, and n3 has no connection to it. " + outlook),
+        ("‖●● 2/3", "n1 has not answered from this machine for 12 s, and n3 receives nothing from it. " + outlook),
+        ("✕●● 2/3", "n1 has not answered from this machine for 12 s, and n3 has no connection to it. " + outlook),
     ])
     func aMemberThatTheClusterLacksDoesNotCount(pips: String, cause: String) {
         var session = Self.trouble { state, now in
@@ -227,12 +227,14 @@ extension Sample {
     @Test func aMemberThatOnlyThisMachineCannotReachIsNotGivenUp() {
         var session = Self.trouble(Self.isHeard(0))
         #expect(session.screen.contains("?●● 2/3 seen"))
-        #expect(session.model.problems.map(\.cause) == ["n1 works: n3 receives data from it. Only this machine cannot reach it (no answer within 1 s)."])
+        #expect(session.model.problems.map(\.cause) == [
+            "n1 works with its peers, but does not respond from this machine (no answer within 1 s)."
+        ])
         #expect(session.model.quorumFacts() == QuorumFacts(voters: 3, working: 3, isLed: true))
         session.press(KeyPress("k"), KeyPress("R"))
         #expect(session.screen.contains("n1 works (n3 receives data from it): add the new one first"))
         session.press(KeyPress("D"))
-        #expect(session.screen.contains("It works: n3 receives data from it. Only this machine"))
+        #expect(session.screen.contains("It works: n3 receives data from it. It does not respond"))
     }
 
     /// Two of three nodes stand still.

@@ -7,6 +7,16 @@ package struct LoggedTrouble: Hashable, Codable, Sendable {
     package var starts = 0
     /// Its other errors since it became ready: the newest two kinds.
     package var errors: [PeerError]?
+    /// Its last run ended on a signal soon after its start.
+    package var shortRun: ShortRun?
+
+    package struct ShortRun: Hashable, Codable, Sendable {
+        package var seconds: Int
+        /// By then, the next run has clearly lasted longer.
+        package var until: Moment
+
+        package init(seconds: Int, until: Moment) { (self.seconds, self.until) = (seconds, until) }
+    }
 
     package init() {}
 
@@ -15,6 +25,7 @@ package struct LoggedTrouble: Hashable, Codable, Sendable {
         result.peerError = peerError.map { PeerError($0.cause, text: $0.text, at: $0.at.bounded) }
         result.errors = errors?.prefix(2).map { PeerError($0.cause, text: $0.text, at: $0.at.bounded) }
         result.waitingAt = waitingAt?.bounded
+        result.shortRun = shortRun.map { ShortRun(seconds: $0.seconds, until: $0.until.bounded) }
         return result
     }
 }
@@ -23,7 +34,7 @@ package struct LoggedTrouble: Hashable, Codable, Sendable {
 package struct PeerError: Hashable, Codable, Sendable {
     /// From the vaguest to the most exact.
     package enum Cause: String, Hashable, Codable, Sendable, CaseIterable, Comparable {
-        case other, network, name, certificate, clusterID
+        case other, network, proxy, name, certificate, clusterID
 
         package static func < (a: Cause, b: Cause) -> Bool { allCases.drop { $0 != a }.dropFirst().contains(b) }
     }

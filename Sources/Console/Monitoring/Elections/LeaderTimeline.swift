@@ -19,7 +19,7 @@ package struct LeaderGap: Hashable, Sendable {
     /// These members did not log the loss of a peer, as a running one would have.
     package var silent: Set<MemberID> = []
     package var campaigns: [Campaign] = []
-    /// The leader that the other members had meanwhile.
+    /// The leader that the other members had during the gap.
     package var othersLeader: MemberID?
     /// False: it depends on silent members, and logs that were copied too early look the same.
     package var isCertain = true

@@ -20,6 +20,7 @@ struct LogTracker: Sendable {
         var starts: Set<Moment> = []
         var peerError: PeerError?
         var waitingAt: Moment?
+        var signalAt = Moment.distantPast
     }
 
     /// A process may still respond for this long after its fatal line.
@@ -30,6 +31,8 @@ struct LogTracker: Sendable {
     private static let errorStep = TimeSpan.seconds(2)
     /// The prober's interval is 5 s. An exact error that is not repeated gives way to a vague one.
     private static let errorLife = TimeSpan.seconds(7)
+    /// A liveness probe ends a run within this time. kubelet may wait twice as long before the next start.
+    private static let shortRun = TimeSpan.minutes(3)
     private static let startLimit = 100
     private static let errorLimit = 20
 
@@ -68,6 +71,12 @@ struct LogTracker: Sendable {
             known.map { Self.replaces(error, $0) ? error : $0 } ?? error
         }
         trouble.starts = log.starts.count { $0 > log.readyAt }
+        if let start = log.starts.filter({ $0 < log.signalAt }).max(), log.signalAt.since(start) < Self.shortRun {
+            let length = log.signalAt.since(start)
+            let next = log.starts.filter { $0 > log.signalAt }.min()
+            let until = next?.later(by: length * 2) ?? log.signalAt.later(by: Self.shortRun * 2)
+            trouble.shortRun = .init(seconds: Int(length.milliseconds / 1_000), until: until)
+        }
         let hasNotServed = log.loadedAt > log.readyAt
         let signs = [log.waitingAt, hasNotServed ? log.peerError?.at : nil].compactMap(\.self)
         trouble.waitingAt = signs.max().flatMap { $0 > log.readyAt ? $0 : nil }
@@ -82,6 +91,7 @@ struct LogTracker: Sendable {
         if line.hasLoaded { log.loadedAt = max(log.loadedAt, line.at) }
         if line.isMembersOwn { log.lastLineAt = max(log.lastLineAt, line.at) }
         if let error = PeerError(other: line) { Self.count(error, of: line, in: &log) }
+        if line.isStopSignal { log.signalAt = max(log.signalAt, line.at) }
         if line.isStart { log.starts.insert(line.at) }
         if log.starts.count > Self.startLimit, let oldest = log.starts.min() { log.starts.remove(oldest) }
         if line.isWaiting { log.waitingAt = max(log.waitingAt ?? line.at, line.at) }

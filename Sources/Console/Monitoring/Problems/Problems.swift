@@ -75,6 +75,7 @@ struct Inspection {
         if quorum == nil || !verdict.isOneSided { list += [unseen].compactMap(\.self) }
         list += strays + verdict.members.compactMap(unreachable) + cluster.members.compactMap(joining)
         if !cluster.alarms.contains(where: { $0.kind == "NOSPACE" }) { list += [size].compactMap(\.self) }
+        list += verdict.members.compactMap(shortRun)
         list += (cluster.metricAlerts ?? []).map(Problem.init)
         list += cluster.members.compactMap(lag) + [releases, versions, clocks, history, rights].compactMap(\.self)
         let failed = CheckProblems(cluster: cluster, verdict: verdict, others: list, now: now).problems
@@ -126,8 +127,8 @@ struct Inspection {
     /// Adds the logged lines of the members that a problem is about.
     func quoting(_ members: [MemberVerdict], in problem: Problem) -> Problem {
         var result = problem
-        let isJoining = members.contains { !$0.hasJoined }
-        let running = isJoining ? verdict.members : members.filter { $0.repair == .reconnect || $0.isReached }
+        let isAboutLinks = members.isEmpty || members.contains { !$0.hasJoined }
+        let running = isAboutLinks ? verdict.members : members.filter { $0.repair == .reconnect || $0.isReached }
         let proofs: [String] = members.compactMap(\.quote) + [advice.peerQuote(of: running)].compactMap(\.self)
         let inquiry = advice.inquiry(into: members)
         result.quote(proofs.isEmpty ? inquiry?.quotes ?? [] : proofs)
@@ -203,10 +204,12 @@ struct Inspection {
             problem.remedy = "Repair the network between the sides."
             return problem
         }
+        let running = verdict.quorum.working.count
+        let state = running > facts.working ? "run, but they are not connected" : running == 1 ? "works" : "work"
         let missing = away.isEmpty ? "the links between them" : names(away.map(\.name), "or")
         problem.cause =
             blocked.isEmpty
-            ? "No quorum: \(facts.working) of \(facts.voters) voters \(facts.working == 1 ? "works" : "work"). "
+            ? "No quorum: \(running) of \(facts.voters) voters \(state). "
                 + "\(facts.needed) \(facts.needed == 1 ? "is" : "are") needed: writes wait for \(missing)."
             : "\(blockedText). The cluster has lost its quorum, and every write waits."
         let steps = advice.text(for: away + blocked.filter { !away.contains($0) })
@@ -252,8 +255,12 @@ struct Inspection {
                             "A CORRUPT alarm names \(Format.hex(id)), which is not a member. Every write is refused.",
                         remedy: "If that member was removed and the others have the same hash, disarm the alarm.")
                 }
+                // A leader with bad data raises it for its sound followers.
+                let outliers = cluster.checks?.failures.first { $0.topic == .hashes || $0.topic == .revisions }?.members ?? []
+                let differing = verdict.members.filter { outliers.contains($0.id) }.map(\.name)
+                let fact = differing.isEmpty ? "The members' data differ" : "The data of \(names(differing)) differ from the others'"
                 return Problem(
-                    .corrupt, .critical, subject: subject, cause: "Every write is refused. The data of \(who) differ from the others' (CORRUPT).",
+                    .corrupt, .critical, subject: subject, cause: "Every write is refused. \(fact) (CORRUPT).",
                     remedy: "Compare the members' hashes to confirm which one differs, and replace that one.")
             case "NOSPACE":
                 let quota = owners.lazy.compactMap(\.quotaBytes).first.map { " of \(Format.bytes(Int($0)))" } ?? ""
@@ -284,7 +291,8 @@ struct Inspection {
     }
 
     private func awayProblem(_ member: MemberVerdict) -> Problem? {
-        guard member.isMissing else { return nil }
+        // Another cluster at its address is a problem of its own.
+        guard member.isMissing, cluster.split?.others.contains(member.name) != true else { return nil }
         let name = member.name
         let span = member.span(at: now)
         // A tunnel explains a refusal in brackets of its own.
@@ -310,7 +318,8 @@ struct Inspection {
             problem.kind = .cutOff(member.id)
             // Clients can only be stuck at a member that serves them.
             if member.isReached || cluster.kind != .attached { problem.severity = .critical }
-            problem.cause = "\(name) is isolated from the others (\(member.report ?? reason))"
+            let fact = member.isConnected ? "is connected to its peers, but does not work with them" : "is isolated from the others"
+            problem.cause = "\(name) \(fact) (\(member.report ?? reason))"
         }
         // The outlook tries the loss of each voter, so it is computed only for a member that is away.
         problem.cause += member.isVoter ? ". \(outlook)" : "."
@@ -352,6 +361,15 @@ struct Inspection {
             .unreachable(member.id), .note, subject: member.name, since: member.since,
             cause: "\(member.name) works with its peers, but \(member.state == .blocked ? "its Status is blocked" : silence).",
             remedy: member.reason.flatMap(advice.tlsRemedy) ?? "")
+    }
+
+    /// The members of a kill loop may restart in turn, as in a planned rolling restart.
+    private func shortRun(_ member: MemberVerdict) -> Problem? {
+        guard cluster.kind == .attached, member.works, let run = member.trouble?.shortRun else { return nil }
+        return Problem(
+            .check(.restarts, [member.id]), .warning, subject: member.name,
+            cause: "\(member.name)'s last run ended on a signal, \(run.seconds) s after its start.",
+            remedy: "If that was not planned, look for \(advice.killer(of: [member]))")
     }
 
     private func joining(_ member: MemberState) -> Problem? {

@@ -80,6 +80,7 @@ package struct Advice {
         case .certificate:
             "Issue each member's peer certificate from the peers' CA, with the member's own address, serverAuth and "
                 + "clientAuth. Then restart the members that do not serve."
+        case .proxy: "The members dial each other through a proxy. Unset HTTPS_PROXY for etcd, or add them to NO_PROXY."
         case .name: "Repair the name resolution on the nodes: the hosts of all peer URLs must resolve."
         case .network:
             "Open the peer port between the members: look at the firewalls, the routes and --listen-peer-urls."
@@ -144,9 +145,13 @@ package struct Advice {
                 + "etcdctl member update \(id) --peer-urls NEW_URL"
         case .findKiller:
             let starts = group.map(\.starts).max() ?? 0
-            let tool = group.allSatisfy(isPod) ? "crictl ps -a, then crictl inspect" : "systemctl status, and dmesg"
-            return "The log of \(names) has \(starts) starts that ended without an error, so another start will not "
-                + "help. Look for what ends the process, such as a memory limit or a liveness probe: \(tool)."
+            guard starts < 2, let run = group.lazy.compactMap(\.trouble?.shortRun).first else {
+                return
+                    "The log of \(names) has \(starts) starts that ended without an error, so another start will not "
+                    + "help. Look for \(killer(of: group))"
+            }
+            return
+                "\(names) got a signal \(run.seconds) s after the start. Unless you sent it, look for \(killer(of: group))"
         case .replace(let cause): return "\(loss(cause, of: names, isOne: isOne)) \(replacement(of: group))"
         case .reconnect:
             return cluster.kind == .attached ? linkRepair(of: group) : "Repair the links of \(names)."
@@ -156,6 +161,11 @@ package struct Advice {
             return "If its machine is gone for good, remove \(names): D in Members, or \(command)."
         case .inspect: return group.lazy.compactMap { $0.reason.flatMap(tlsRemedy) }.first
         }
+    }
+
+    func killer(of group: [MemberVerdict]) -> String {
+        let tool = group.allSatisfy(isPod) ? "journalctl -u kubelet, and crictl ps -a" : "systemctl status, and dmesg"
+        return "what ends the process, such as a liveness probe or a memory limit: \(tool)."
     }
 
     func joining(_ group: [MemberVerdict]) -> String {
@@ -192,7 +202,7 @@ package struct Advice {
         }
         let source =
             voters.first { !$0.hasLostData } ?? voters.first { [.dataDamaged, .panic].contains($0.fatalLine?.cause) }
-        let save = source.map { "save the keys of \($0.name) on its node: \(rescue(of: $0.name)). " }
+        let save = source.map { "stop \($0.name), and save its keys on its node: \(rescue(of: $0.name)). " }
         let restore = save.map { $0 + "Then restore that file" } ?? "restore a backup"
         let step = restore + pointer
         // The settings of a node need not name the members that have joined later.

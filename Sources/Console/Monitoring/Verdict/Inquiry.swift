@@ -13,8 +13,14 @@ struct Inquiry {
 
     /// Of the first member that has any.
     var quotes: [String] {
-        guard let member = members.first(where: { $0.trouble?.errors?.isEmpty == false }) else { return [] }
-        return (member.trouble?.errors ?? []).map { "\(member.name) logs: \"\($0.text)\"." }
+        let all: [[String]] = members.map { member in
+            // Any client can cause a rejection. It concerns us only if our own handshake fails.
+            let errors = member.trouble?.errors?.filter {
+                member.failsHandshake || !$0.text.contains("client endpoint")
+            }
+            return (errors ?? []).map { "\(member.name) logs: \"\($0.text)\"." }
+        }
+        return all.first { !$0.isEmpty } ?? []
     }
 
     /// Opens the members' nodes, or else looks at the first of them. nil: there is no such command.

@@ -118,6 +118,7 @@ struct MemberRules {
             standing: found.state, since: since, reason: reason, report: found.report, isReached: member.responds,
             hasEnded: hasEnded, isHeardByPeers: isHeard, isSeenOnlyFromPeers: isSeenOnlyFromPeers(member))
         verdict.trouble = trouble
+        verdict.isConnected = !isOwned && decidingContacts(member).contains { $0.peer.isConnected == true }
         verdict.hasJoined = isOwned || member.hasStarted || member.responds
         verdict.isProbedLocally = cluster.survey?.hosts == nil && !verdict.isSeenOnlyFromPeers
         verdict.vantage = vantage(of: member)

@@ -23,6 +23,8 @@ package struct MemberVerdict: Hashable, Sendable {
 
     /// Its address refuses this machine, while its peers have a connection to it.
     var isHeardByPeers = false
+    /// The members that decide about it have a connection to it.
+    var isConnected = false
     /// It does not respond, and was probed only from the nodes of other members.
     package var isSeenOnlyFromPeers = false
     /// nil: it runs, or its log is not read or has no such line.
@@ -100,6 +102,7 @@ extension LoggedTrouble {
         var result = self
         if let at = peerError?.at, now.since(at) > Self.life { result.peerError = nil }
         if let at = waitingAt, now.since(at) > Self.life { result.waitingAt = nil }
+        if let until = shortRun?.until, now > until { result.shortRun = nil }
         result.errors = errors?.filter { now.since($0.at) <= .minutes(5) }
         return result
     }

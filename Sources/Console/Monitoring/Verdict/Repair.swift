@@ -13,7 +13,7 @@ package enum Repair: Hashable, Sendable {
     case start
     /// Its fatal line names an obstacle that is not in its data.
     case fixError, freeDisk, raiseMemory, changeAddress
-    /// It is started again and again, and ends without an error of its own.
+    /// It ends soon after its start, without an error of its own.
     case findKiller
     /// Its data cannot be used again.
     case replace(FatalLine.Cause)
@@ -50,13 +50,15 @@ extension MemberVerdict {
             }
         }
         guard state == .down, !isHeardByPeers else { return .inspect }
-        if starts >= 2 { return .findKiller }
+        if starts >= 2 || trouble?.shortRun != nil { return .findKiller }
         return basis.isInferred ? .findMachine : .start
     }
 
     package var canBeStarted: Bool { repair == .start }
     /// Its log shows that a start alone fails.
-    package var needsRepair: Bool { fatalLine != nil && fatalLine?.cause != .killed || repair == .findKiller }
+    package var needsRepair: Bool {
+        fatalLine != nil && fatalLine?.cause != .killed || repair == .findKiller && starts >= 2
+    }
     var hasLostData: Bool { if case .replace = repair { true } else { false } }
 
     /// `cp1 logged: "...".` nil: it has no fatal line.

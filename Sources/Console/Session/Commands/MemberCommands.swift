@@ -62,9 +62,11 @@ struct MemberCommands: SessionPart {
             await monitor.lookNow()
         case .defragment(let member, _): return try await defragment(member, id)
         case .disarm(let kind):
-            let alarms = try await client.alarms().filter { $0.kind.name == kind }
+            // The client may still be connected to a member that was just removed for its data.
+            let options = CallOptions(endpoint: monitor.endpoint(besides: .none))
+            let alarms = try await client.alarms(options: options).filter { $0.kind.name == kind }
             for alarm in alarms {
-                try await commands.write(id, { _ = try await client.disarm(alarm) }) {
+                try await commands.write(id, { _ = try await client.disarm(alarm, options: options) }) {
                     try await client.alarms().contains(alarm) ? .unchanged : .done(())
                 }
             }

@@ -55,7 +55,7 @@ extension RescueReport {
             lines.append(restore(path, as: "NAME", at: ["PEER_URL"], token: token))
             lines.append("Take NAME and PEER_URL from the member's flags.")
         }
-        lines.append("Then start it with its usual flags, also those for TLS, and with \(token).etcd as --data-dir.")
+        lines.append("Then put \(token).etcd in the place of its data directory, and start it with its usual flags.")
         if members.count != 1 {
             lines.append("Add any other members afterwards, with `etcdctl member add` and empty directories.")
         }

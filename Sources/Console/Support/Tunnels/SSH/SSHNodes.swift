@@ -16,11 +16,11 @@ enum SSHNodes {
 
         var hosts: Set<String> { Set((endpoints + EtcdSettings.endpoints(etcd.peerURLs)).compactMap(\.host)) }
 
-        /// Lists the threads of etcd with their states, the sockets and the disks.
+        /// Lists the threads of etcd with their states, the sockets with their retransmissions, and the disks.
         var inspection: String {
             let port = address.port.map { ["-p", "\($0)"] } ?? []
             let target = (address.user.map { $0 + "@" } ?? "") + address.host
-            return (["ssh"] + port + [target, "ps -lyLC etcd; ss -tanp; df -h"]).map(ShellText.word).joined(
+            return (["ssh"] + port + [target, "ps -lyLC etcd; ss -tanpi; df -h"]).map(ShellText.word).joined(
                 separator: " ")
         }
     }
