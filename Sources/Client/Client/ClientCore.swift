@@ -42,6 +42,8 @@ final class ClientCore: @unchecked Sendable {
     /// Whom tokens are for; nil: calls come from nobody.
     private(set) var login: (user: String, password: String)?
     private var loginCount = 0
+    /// The last of the given endpoints that has asked for a user.
+    var loginEndpoint: Endpoint?
     /// `pool.lostConnections` at the last login.
     private var lossesAtLogin = 0
     lazy var leases = LeaseKeeper(core: self)
@@ -141,12 +143,13 @@ final class ClientCore: @unchecked Sendable {
     }
 
     private func authenticate(
-        _ login: (user: String, password: String), _ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void
+        _ login: (user: String, password: String), at endpoint: Endpoint? = nil,
+        _ answer: @escaping (Result<MetadataField?, EtcdError>) -> Void
     ) {
         var request = PBAuthenticateRequest()
         request.name = login.user
         request.password = login.password
-        UnaryCall(core: self, .authenticate, request.encoded(), CallOptions()).start { result in
+        UnaryCall(core: self, .authenticate, request.encoded(), CallOptions(endpoint: endpoint)).start { result in
             switch result {
             case .success(let bytes):
                 do {
@@ -155,8 +158,10 @@ final class ClientCore: @unchecked Sendable {
                     answer(.failure(.malformedResponse("\(error)")))
                 }
             case .failure(let error as EtcdError):
-                // Without authentication there is nothing to prove.
-                answer(error.isService(.authNotEnabled) ? .success(nil) : .failure(error))
+                guard error.isService(.authNotEnabled) else { return answer(.failure(error)) }
+                // Without authentication there is nothing to prove. But a member may have founded its own cluster.
+                guard endpoint == nil, let demanding = self.loginEndpoint.take() else { return answer(.success(nil)) }
+                self.authenticate(login, at: demanding, answer)
             case .failure: answer(.failure(.closed))
             }
         }

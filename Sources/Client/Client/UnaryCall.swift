@@ -284,6 +284,9 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
             core.pool.avoid(connection.endpoint, .unavailable)
             return failed(.service(error), mayRepeat: true)
         }
+        if EtcdError.service(error).isService(.userEmpty), core.configuration.endpoints.contains(connection.endpoint) {
+            core.loginEndpoint = connection.endpoint
+        }
         switch core.remedy(for: error) {
         case .anotherMember where options.endpoint == nil:
             core.pool.avoid(connection.endpoint, .learner)

@@ -48,6 +48,27 @@ extension Integration {
             }
         }
 
+        @Test func theLoginGoesToTheEndpointThatDemandsIt() async throws {
+            try await withServers { guarded in
+                try await guarded.client.addUser("root", password: "secret")
+                try await guarded.client.addRole("root")
+                try await guarded.client.grantRole("root", to: "root")
+                try await guarded.client.enableAuth()
+                try await withServers { open in
+                    let endpoints = try [open.endpoints[0], guarded.endpoints[0]].map { try Endpoint($0) }
+                    for order in [endpoints, endpoints.reversed()] {
+                        var configuration = ClientConfiguration(endpoints: order)
+                        (configuration.user, configuration.password) = ("root", "secret")
+                        let client = try EtcdClient(configuration: configuration)
+                        await #expect(throws: Never.self) {
+                            try await client.put("a", "1", options: CallOptions(endpoint: endpoints[1]))
+                        }
+                        await client.close()
+                    }
+                }
+            }
+        }
+
         @Test func anEndpointThatDoesNotAnswerIsLeftOut() async throws {
             try await withServers { cluster in
                 let dead = "127.0.0.1:\(try TestPorts.free()[0])"
