@@ -13,6 +13,8 @@ public struct SnapshotStatus: Hashable, Sendable {
     public var totalKeys: Int
     /// Of the database, in bytes.
     public var totalBytes: UInt64
+    /// The keys at the newest revision, which etcd 3.6 counts.
+    package var liveKeys = 0
 
     /// Looks at the first pages only.
     /// - Throws: with the kind of the file, if it is not a database.
@@ -30,6 +32,7 @@ public struct SnapshotStatus: Hashable, Sendable {
             let total = reader.meta.sizeBytes
             var status = SnapshotStatus(hash: 0, revision: 0, totalKeys: 0, totalBytes: total)
             let walk = try BoltWalk(reader)
+            var live: Set<Key> = []
             for bucket in walk.buckets {
                 let isKeyTable = bucket.name == Array(Table.key.name.utf8)
                 status.hash = CRC32C.checksum(bucket.name, seed: status.hash)
@@ -42,6 +45,9 @@ public struct SnapshotStatus: Hashable, Sendable {
                         guard isKeyTable else { return }
                         fault = Table.key.fault(key: key, value: value)
                         if let revision = Table.mainRevision(ofKey: key) { status.revision = revision }
+                        guard let name = Self.key(of: value) else { return }
+                        // The key of a deletion has a mark after its revision.
+                        if key.count == 18 { live.remove(name) } else { live.insert(name) }
                     }
                     if let fault { throw SnapshotError("\(path) is damaged: \(fault)") }
                     status.totalKeys += 1
@@ -49,10 +55,21 @@ public struct SnapshotStatus: Hashable, Sendable {
                 }
             }
             try walk.finish()
+            status.liveKeys = live.count
             progress(SnapshotProgress(step: "reading", doneBytes: total, totalBytes: total))
             return status
         } catch let fault as BoltFault {
             throw SnapshotError("\(path): \(fault)")
         }
+    }
+
+    /// nil: the record only marks a revision that a restore has raised, or it is damaged.
+    private static func key(of record: UnsafeRawBufferPointer) -> Key? {
+        var reader = ByteReader(record)
+        while let (field, type) = try? reader.readTag() {
+            if field == 1 { return (try? reader.readCounted()).map { Key($0) } }
+            guard (try? reader.skip(type)) != nil else { break }
+        }
+        return nil
     }
 }

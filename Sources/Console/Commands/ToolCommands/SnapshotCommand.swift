@@ -106,31 +106,26 @@ extension SnapshotCommand {
                 meter.clear()
                 throw CommandFailure(description: "\(error)")
             }
-            let keys = Result { try SnapshotKeys(file) { meter.show($0) }.keyCount }
             meter.clear()
-            Say.out(Self.text(status, liveKeys: try? keys.get(), format))
-            switch keys {
-            case .failure(let error): Say.complain("the keys were not counted: \(error)")
+            Say.out(Self.text(status, format))
             // Scripts read that line by position, so it keeps its four fields.
-            case .success(let count) where format == .simple:
-                Say.error("Live keys: \(count). The third field counts all records, with the history.")
-            case .success: break
-            }
+            guard format == .simple else { return }
+            Say.error("Live keys: \(status.liveKeys). The third field counts all records, with the history.")
         }
 
-        static func text(_ status: SnapshotStatus, liveKeys: Int?, _ format: Format) -> String {
+        static func text(_ status: SnapshotStatus, _ format: Format) -> String {
             var row = [String(status.hash, radix: 16), "\(status.revision)", "\(status.totalKeys)", DecimalBytes.text(status.totalBytes)]
             switch format {
             case .simple: return row.joined(separator: ", ")
             case .json:
                 return "{\"hash\":\(status.hash),\"revision\":\(status.revision),\"totalKey\":\(status.totalKeys),\"totalSize\":\(status.totalBytes)"
-                    + (liveKeys.map { ",\"liveKeys\":\($0)}" } ?? "}")
+                    + ",\"liveKeys\":\(status.liveKeys)}"
             case .fields:
                 return "\"Hash\" : \(status.hash)\n\"Revision\" : \(status.revision)\n\"Keys\" : \(status.totalKeys)\n\"Size\" : \(status.totalBytes)"
-                    + (liveKeys.map { "\n\"Live\" : \($0)" } ?? "")
+                    + "\n\"Live\" : \(status.liveKeys)"
             case .table:
                 let heads = ["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "LIVE KEYS"]
-                row.append(liveKeys.map { "\($0)" } ?? "")
+                row.append("\(status.liveKeys)")
                 let widths = zip(heads, row).map { max($0.count, $1.count) }
                 let rule = "+" + widths.map { String(repeating: "-", count: $0 + 2) }.joined(separator: "+") + "+"
                 func line(_ cells: [String], _ pad: (String, Int) -> String) -> String { "| " + zip(cells, widths).map(pad).joined(separator: " | ") + " |" }
