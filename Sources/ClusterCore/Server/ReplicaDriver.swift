@@ -49,6 +49,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     var isStopped = false
 
     private let publishedStatus = NIOLockedValueBox<ReplicaStatus?>(nil)
+    private let standing = StandingGrant()
     private var spareEvents: [ReplicaEvent] = []
 
     // For observers.
@@ -104,6 +105,8 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     // MARK: Any thread
 
     var published: ReplicaStatus? { publishedStatus.withLockedValue { $0 } }
+
+    var standingGrant: ReadGrant? { standing.current }
 
     func post(_ events: [ReplicaEvent], _ arrival: RequestArrival? = nil) {
         mailbox.fill { box in
@@ -166,6 +169,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
             return batch
         }
         guard !isPaused, !isStopped else { return }
+        standing.withdraw()
         let now = clock.now()
         let wall = clock.wall()
         let start = metrics.stages.now()
@@ -191,6 +195,9 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         if !events.isEmpty { events.removeAll(keepingCapacity: true) }
         spareEvents = events
         if let start { meterOutputs(arrivals, at: start) } else { ways.forget() }
+        if let grant = effects.grants.last, !isBusy, startProgress.stage == .ready {
+            standing.offer(grant, of: replica, appliedBefore: appliedBefore)
+        }
         carryOut(at: now, wall: wall)
         memory.count(replica)
         if let start { meter.handled(replica.progress, from: start, to: SystemClock().now(), into: metrics.stages) }
@@ -390,6 +397,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
         loop.preconditionInEventLoop()
         guard paused != isPaused else { return }
         isPaused = paused
+        standing.withdraw()
         guard !paused else { return }
         let notes = pausedNotes
         pausedNotes = []
@@ -401,6 +409,7 @@ final class ReplicaDriver: WatchReturnPort, @unchecked Sendable {
     func stop() {
         loop.preconditionInEventLoop()
         isStopped = true
+        standing.withdraw()
         memory.stopWaiting()
         for (_, promise) in localRequests { promise.succeed(.failed(.stopped)) }
         localRequests = [:]

@@ -64,12 +64,15 @@ public protocol ReplicaPort: AnyObject, Sendable {
     var metrics: NodeMetrics { get }
     /// Where snapshots for clients are made; nil where there are no files.
     var snapshotDesk: SnapshotDesk? { get }
+    /// A grant without tokens that is good for any read without a credential. nil: the read must ask the member.
+    var standingGrant: ReadGrant? { get }
     /// Gives the store's free space back, and then calls `reply` on any thread. By default there is nothing to do.
     func defragment(_ reply: @escaping @Sendable (ServiceError?) -> Void)
 }
 
 extension ReplicaPort {
     public var snapshotDesk: SnapshotDesk? { nil }
+    public var standingGrant: ReadGrant? { nil }
     public func defragment(_ reply: @escaping @Sendable (ServiceError?) -> Void) { reply(nil) }
 }
 

@@ -15,6 +15,21 @@ extension ClientLoop {
         return reader
     }
 
+    /// Serves a batch that has only plain reads, if the member allows that.
+    func serveByStandingGrant() -> Bool {
+        guard outgoing.plainReads > 0, outgoing.plainReads == outgoing.events.count, outgoing.returning.isEmpty,
+            !life.isPaused, var grant = port.standingGrant
+        else { return false }
+        for case .request(let token, _, _, _) in outgoing.events { grant.tokens.append(token) }
+        outgoing.events.removeAll(keepingCapacity: true)
+        (outgoing.isScheduled, outgoing.requests, outgoing.plainReads, outgoing.since) = (false, 0, 0, nil)
+        port.metrics.clientReceivedBytes.add(exchange(&traffic.received, with: 0), ordering: .relaxed)
+        var delivery = ReplicaDelivery()
+        delivery.grants = [grant]
+        deliver(delivery)
+        return true
+    }
+
     func evaluate(_ grant: ReadGrant) {
         // `/livez` needs only the grant. The backend's first page may be on a disk that hangs.
         guard surface != .metrics else {

@@ -11,6 +11,8 @@ extension ClientLoop {
         var events: [ReplicaEvent] = []
         var returning: [WatchCall] = []
         var isScheduled = false
+        /// The new Range calls among them that have no credential.
+        var plainReads = 0
         /// For the queue stage: requests among them, and when the first came; nil while nobody observes.
         var requests = 0
         var since: Instant?

@@ -150,7 +150,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
         outgoing.isScheduled = true
         outgoing.since = port.metrics.stages.now()
         // Runs once all sockets of this turn have been read.
-        eventLoop.execute { self.flushOutgoing() }
+        eventLoop.execute { if !self.serveByStandingGrant() { self.flushOutgoing() } }
     }
 
     func ask(_ place: Int, _ request: Request) {
@@ -177,7 +177,7 @@ public final class ClientLoop: ClientLoopPort, @unchecked Sendable {
             return
         }
         let arrival = outgoing.requests == 0 ? nil : outgoing.since.map { RequestArrival(requests: outgoing.requests, since: $0) }
-        (outgoing.requests, outgoing.since) = (0, nil)
+        (outgoing.requests, outgoing.plainReads, outgoing.since) = (0, 0, nil)
         let batch = outgoing.events
         outgoing.events = []
         outgoing.events.reserveCapacity(min(batch.count, 1_024))

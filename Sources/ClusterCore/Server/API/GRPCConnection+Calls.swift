@@ -325,6 +325,7 @@ extension GRPCConnection {
         let place = loop.open(self, stream, method, work, requiresLeader: head.requiresLeader, credential: credential,
                               deadline: deadline(head))
         table.insert(stream, place)
+        if method == .range, credential == .none { loop.outgoing.plainReads += 1 }
         loop.ask(place, request)
     }
 
