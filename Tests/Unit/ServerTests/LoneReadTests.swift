@@ -3,6 +3,8 @@ import QuarterdeckGRPC
 import QuarterdeckTestNeeds
 import QuarterdeckTestSupport
 import QuarterdeckWire
+import Raft
+import Replica
 import Testing
 
 @testable import Server
@@ -30,9 +32,10 @@ import Testing
             let client = try await bed.client(id)
             try await bed.write("key", at: id)
             for _ in 0..<3 { #expect(await value(client) == "v") }
-            var request = PBMemberAddRequest()
-            request.peerUrls = ["http://127.0.0.1:\(try TestPorts.free()[0])"]
-            #expect(await client.call(.memberAdd, request.encoded()).status.code == .ok)
+            let ports = try TestPorts.free(2)
+            let second = try await bed.cluster.addNode(port: (client: ports[0], peer: ports[1]))
+            try await bed.wait("a second voter") { bed.status(id)?.raft.configuration.voters.count == 2 }
+            await bed.cluster.kill(second.id)
             #expect(await client.call(.range, rangeRequest("key"), timeout: .milliseconds(300)).status.code != .ok)
         }
     }
