@@ -24,7 +24,9 @@ extension NodeConfiguration {
         if isExistingCluster { return try await join(members, others, dialer, on: group) }
         let cluster = Identifiers.cluster(members: members.map(\.id))
         // A founder that lost its data must not found again: the others count on what it has promised. (docs/internals/incidents.md, row 41)
-        if !others.isEmpty, let remote = try? await RemoteCluster.fetch(from: others, by: dialer, on: group), remote.id == cluster,
+        if !others.isEmpty,
+           let remote = try? await RemoteCluster.fetch(from: others, by: dialer, within: dialer.timeout, on: group),
+           remote.id == cluster,
            let known = remote.members.first(where: { $0.id == own }), !known.clientURLs.isEmpty {
             throw NodeError.configuration("member \(own) has already been bootstrapped: restore its data directory, or remove it from the cluster and add it anew")
         }

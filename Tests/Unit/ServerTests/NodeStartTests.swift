@@ -308,12 +308,25 @@ import Testing
         }
     }
 
+    @Test func aJoinDoesNotWaitForASilentMemberOnceAnotherHasAnswered() async throws {
+        try await FaultTestBed.run(1) { bed in
+            let id = try await bed.leader()
+            let group = MultiThreadedEventLoopGroup.singleton
+            let silent = try await ServerBootstrap(group: group).bind(host: "127.0.0.1", port: 0).get()
+            let urls = [NodeURL(scheme: "http", host: "127.0.0.1", port: silent.localAddress!.port!)]
+            let remote = try await RemoteCluster.fetch(
+                from: urls + bed.cluster.nodes.map(\.peerURL), within: .hours(1), on: group)
+            #expect(remote.members.map(\.id) == [id])
+            try await silent.close().get()
+        }
+    }
+
     /// A dialled connection between members carries what is sent at once.
     @Test func peersAreDialledWithoutDelay() async throws {
         let group = MultiThreadedEventLoopGroup.singleton
         let server = try await ServerBootstrap(group: group).bind(host: "127.0.0.1", port: 0).get()
         let port = server.localAddress!.port!
-        let dialled = PeerDialer().connect(host: "127.0.0.1", port: port, isTLS: false, on: group.next(), timeout: .seconds(5)) { _ in }
+        let dialled = PeerDialer().connect(host: "127.0.0.1", port: port, isTLS: false, on: group.next()) { _ in }
         let channel = try await dialled.get()
         #expect(try await channel.getOption(.tcpOption(.tcp_nodelay)).get() == 1)
         try await channel.close().get()

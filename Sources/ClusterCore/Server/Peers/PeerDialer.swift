@@ -9,11 +9,13 @@ struct PeerDialer: Sendable {
     var tls: TLSMaterial?
     /// Looks up the hosts of URLs; nil: the system does. Tests give a name the addresses that they need.
     var resolver: (any Resolver & Sendable)?
-    static let handshakeTimeout = TimeAmount.seconds(5)
+    /// For the TCP connection. A node uses etcd's rule: one second more than the election timeout.
+    var timeout = TimeAmount.seconds(2)
+    static let handshakeTimeout = TimeAmount.seconds(10)
 
     /// Completes when the connection can be used: with TLS, after its handshake.
     /// - Parameter initialize: adds the handlers that speak on it. Runs once for each address of the host that is tried, so it makes new ones each time.
-    func connect(host: String, port: Int, isTLS: Bool, on loop: any EventLoop, timeout: TimeAmount,
+    func connect(host: String, port: Int, isTLS: Bool, on loop: any EventLoop,
                  _ initialize: @escaping @Sendable (any Channel) throws -> Void) -> EventLoopFuture<any Channel> {
         @Sendable func bootstrap(_ initializer: @escaping @Sendable (any Channel) throws -> Void) -> EventLoopFuture<any Channel> {
             let bootstrap = ClientBootstrap(group: loop)

@@ -53,19 +53,22 @@ struct RemoteCluster: Sendable {
     var id: ClusterID
     var members: [Member]
 
-    /// How long a member may take to answer: one that stands still must not hold a start up.
-    static let answerTimeout = TimeAmount.seconds(2)
+    /// How long a joining member waits for the list, as in etcd.
+    static let joinTimeout = TimeAmount.seconds(10)
 
     struct Unreachable: Error, CustomStringConvertible {
         var description: String
     }
 
     /// Asks all at once; the first good answer counts.
-    static func fetch(from urls: [NodeURL], by dialer: PeerDialer = PeerDialer(), on group: any EventLoopGroup) async throws -> RemoteCluster {
+    static func fetch(
+        from urls: [NodeURL], by dialer: PeerDialer = PeerDialer(),
+        within limit: TimeAmount = joinTimeout, on group: any EventLoopGroup
+    ) async throws -> RemoteCluster {
         try await withThrowingTaskGroup(of: Result<RemoteCluster, any Error>.self) { tasks in
             for url in urls {
                 tasks.addTask {
-                    do { return .success(try await fetch(url, dialer, on: group)) } catch { return .failure(Unreachable(description: "\(url): \(error)")) }
+                    do { return .success(try await fetch(url, dialer, limit, on: group)) } catch { return .failure(Unreachable(description: "\(url): \(error)")) }
                 }
             }
             var failures: [String] = []
@@ -81,20 +84,24 @@ struct RemoteCluster: Sendable {
         }
     }
 
-    private static func fetch(_ url: NodeURL, _ dialer: PeerDialer, on group: any EventLoopGroup) async throws -> RemoteCluster {
+    private static func fetch(_ url: NodeURL, _ dialer: PeerDialer, _ limit: TimeAmount, on group: any EventLoopGroup) async throws -> RemoteCluster {
         let loop = group.next()
         let answer = loop.makePromise(of: RemoteCluster.self)
-        let connecting = dialer.connect(host: url.host, port: url.port, isTLS: url.scheme == "https", on: loop, timeout: answerTimeout) { channel in
+        let connecting = dialer.connect(host: url.host, port: url.port, isTLS: url.scheme == "https", on: loop) { channel in
             try channel.pipeline.syncOperations.addHTTPClientHandlers()
             try channel.pipeline.syncOperations.addHandler(MembersQuestion(host: url.authority, answer: answer))
         }
         connecting.whenFailure { answer.fail($0) }
-        let timeout = loop.scheduleTask(in: answerTimeout) { answer.fail(Unreachable(description: "no answer")) }
+        let timeout = loop.scheduleTask(in: limit) { answer.fail(Unreachable(description: "no answer")) }
         answer.futureResult.whenComplete { _ in
             timeout.cancel()
             connecting.whenSuccess { $0.close(promise: nil) }
         }
-        return try await answer.futureResult.get()
+        return try await withTaskCancellationHandler {
+            try await answer.futureResult.get()
+        } onCancel: {
+            answer.fail(CancellationError())
+        }
     }
 }
 

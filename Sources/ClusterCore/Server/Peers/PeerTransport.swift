@@ -34,7 +34,6 @@ final class PeerTransport: @unchecked Sendable {
     /// about to close its listener, or a proxy before it accepts what it cannot pass on.
     static let settledAfter = TimeAmount.milliseconds(100)
     static let maxRetryDelay = TimeAmount.milliseconds(500)
-    static let connectTimeout = TimeAmount.seconds(1)
     /// Incoming connections at once, and two more for each peer. A further one pushes out the connection that has been silent for longest. So connections to this port
     /// cannot use up the descriptors that the log needs. (`DescriptorLimit`)
     static let maxStrangers = 64
@@ -418,7 +417,7 @@ private final class PeerLink {
         // Held until the attempt has ended and the connection is closed: both may come after the node's own end.
         let transport = transport
         let this = UncheckedBox(self)
-        transport.dialer.connect(host: address.host, port: address.port, isTLS: address.isTLS, on: transport.loop, timeout: PeerTransport.connectTimeout) { channel in
+        transport.dialer.connect(host: address.host, port: address.port, isTLS: address.isTLS, on: transport.loop) { channel in
             try channel.pipeline.syncOperations.addHandler(PeerSender(transport, peer: this.value.address.id) { withExtendedLifetime(transport) { this.value.disconnected() } })
         }.whenComplete { result in withExtendedLifetime(transport) { this.value.connected(result) } }
     }

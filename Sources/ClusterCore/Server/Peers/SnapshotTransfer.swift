@@ -81,7 +81,7 @@ final class SnapshotSender: @unchecked Sendable {
         answer.futureResult.whenFailure { _ in }
         let channel: any Channel
         do {
-            channel = try dialer.connect(host: peer.host, port: peer.port, isTLS: peer.isTLS, on: loop, timeout: .seconds(2)) { channel in
+            channel = try dialer.connect(host: peer.host, port: peer.port, isTLS: peer.isTLS, on: loop) { channel in
                 // A peer that stands still must not hold the leader's only stream to it for ever.
                 try channel.pipeline.syncOperations.addHandler(IdleStateHandler(allTimeout: SnapshotSender.stallTimeout))
                 try channel.pipeline.syncOperations.addHandler(SnapshotAnswer(answer))

@@ -1,3 +1,4 @@
+import Base
 import Logging
 
 /// The addresses that a node listens on, with TLS where it was asked for, and what it needs to reach its peers.
@@ -53,7 +54,8 @@ struct NodePorts: Sendable {
         // A member may also come to need it later, when one with https:// joins: its files are read then.
         let dialsTLS = configuration.initialCluster.contains(where: \.url.isTLS)
         if dialsTLS || peers.contains(where: { $0.tls != nil }) { try peer.load() }
-        dialer = PeerDialer(tls: peer)
+        let dialTimeout: TimeSpan = .seconds(1) + configuration.options.raft.electionTimeout
+        dialer = PeerDialer(tls: peer, timeout: .nanoseconds(dialTimeout.nanoseconds))
     }
 
     /// One listener an address: http:// and https:// may share one.
