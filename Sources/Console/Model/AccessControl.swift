@@ -52,7 +52,7 @@ public struct AccessControl: Hashable, Sendable {
     /// The reason why nothing is known. nil: something is known.
     public var failure: String?
 
-    /// The console reads the details of this many users, and of this many roles, at most. On real etcd each of these reads is an entry of the log.
+    /// The console reads this many users, and this many roles, without a selection. Each read is an entry of etcd's log.
     public static let detailLimit = 1_000
 
     public init() {}
@@ -60,11 +60,28 @@ public struct AccessControl: Hashable, Sendable {
     public func user(_ name: UserName) -> User? { users.first { $0.name == name } }
     public func role(_ name: RoleName) -> Role? { roles.first { $0.name == name } }
     public func holders(of role: RoleName) -> [UserName] { users.filter { $0.roles?.contains(role) == true }.map(\.name) }
+
+    /// Takes the missing details from another read of the same revision.
+    package mutating func fill(from other: AccessControl) {
+        guard revision == other.revision else { return }
+        let held = Dictionary(other.users.map { ($0.name, $0.roles) }) { first, _ in first }
+        let granted = Dictionary(other.roles.map { ($0.name, $0.rights) }) { first, _ in first }
+        for index in users.indices { users[index].roles = users[index].roles ?? held[users[index].name] ?? nil }
+        for index in roles.indices { roles[index].rights = roles[index].rights ?? granted[roles[index].name] ?? nil }
+    }
+}
+
+/// The selection of the Access view.
+public enum AccessSubject: Hashable, Sendable {
+    case user(UserName)
+    case role(RoleName)
 }
 
 /// Reports of the runtime about users and roles.
 public enum AccountNews: Hashable, Sendable {
     case read(AccessControl)
+    /// Only the users and roles that one subject needs.
+    case details(AccessControl)
     /// The revision is the same as in the last report.
     case unchanged
     /// The servers refuse the password that the console was opened with.
@@ -75,6 +92,8 @@ public enum AccountNews: Hashable, Sendable {
 public enum AccessCommand: Hashable, Sendable {
     /// Answers: `.accounts`, the last of which is complete.
     case load(unlessRevision: UInt64?)
+    /// Read it now, with the roles of a user. Answer: `.accounts(.details)`, which repeats the revision.
+    case loadDetails(AccessSubject, revision: UInt64?)
     /// Make all later calls of the console as this user. Answer: `.finished`.
     case logIn(RequestID, UserName, Secret)
     /// Run the steps in order until one fails. Answer: `.finished`.
@@ -104,7 +123,7 @@ extension AccessCommand {
     /// nil: the command changes nothing.
     public var change: Change? {
         switch self {
-        case .load, .logIn: nil
+        case .load, .loadDetails, .logIn: nil
         case .change(let id, let steps): Change(request: id, title: "access") { _ in steps.map(EtcdctlText.access).joined(separator: " && ") }
         case .enable(let id, _):
             Change(request: id, title: "authentication on") { _ in "etcdctl auth enable  # needs the user root with the role root" }

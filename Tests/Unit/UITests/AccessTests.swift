@@ -276,6 +276,17 @@ import Testing
         #expect(session.screen.contains("zoe"))
     }
 
+    @Test func theSelectedUserIsReadAlsoBeyondTheLimit() {
+        var session = Self.play(.many)
+        #expect(session.commands.allSatisfy { if case .access(.loadDetails) = $0 { false } else { true } })
+        let last = session.cluster.accounts.control.users.count - 1
+        session.cluster.accounts.control.users[last].roles = ["builder"]
+        session.press(KeyPress("G"))
+        session.wait(500)
+        #expect(session.screen.contains("/locks/build/*"))
+        #expect(session.commands.count { if case .access(.loadDetails) = $0 { true } else { false } } == 1)
+    }
+
     // MARK: Who may do what
 
     @Test func keysLeadToWhoMayUseThem() {

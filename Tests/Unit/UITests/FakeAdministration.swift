@@ -111,6 +111,7 @@ extension FakeCluster {
     mutating func carryOut(_ command: AccessCommand) -> [DataEvent] {
         switch command {
         case .load(let revision): return [.accounts(revision != nil && revision == accounts.control.revision ? .unchanged : .read(accounts.control))]
+        case .loadDetails: return [.accounts(.details(accounts.control))]
         case .logIn(let id, let user, let password):
             if user == .root, password.revealed != accounts.rootPassword {
                 return [.finished(CommandResult(request: id, outcome: .failed("etcdserver: authentication failed, invalid user ID or password")))]

@@ -22,6 +22,8 @@ struct AccessCommands: SessionPart {
     func perform(_ command: AccessCommand) {
         switch command {
         case .load(let revision): commands.replace(.accounts) { await loadAccounts(unlessRevision: revision) }
+        case .loadDetails(let subject, let revision):
+            commands.replace(.accountDetails) { await loadDetails(of: subject, at: revision) }
         case .logIn(let id, let user, let password): commands.run(id) { try await logIn(user, password) }
         case .change(let id, let steps): change(id) { $0.outcome = await changeAccess(id, steps) }
         case .enable(let id, let password): change(id) { $0.outcome = await enableAuthentication(id, password) }
@@ -47,14 +49,32 @@ struct AccessCommands: SessionPart {
             if let known, known == control.revision { return mailbox.post(.accounts(.unchanged)) }
             try await readNames(&control)
             mailbox.post(.accounts(.read(control)))
-            try await readUsers(&control)
-            try await readRoles(&control)
+            // Each report also shows the view that the work goes on.
+            let report: (AccessControl) -> Void = { mailbox.post(.accounts(.read($0))) }
+            try await readUsers(&control, beforeBatch: report)
+            // If the list of roles is refused, the user's own roles can still be read.
+            if !control.refusals.isEmpty { Self.addHeldRoles(to: &control) }
+            try await readRoles(&control, beforeBatch: report)
             control.isComplete = true
         } catch {
             if Task.isCancelled || error is CancellationError { return }
             control.failure = errorText(error)
         }
         mailbox.post(.accounts(.read(control)))
+    }
+
+    /// After a failure the details stay missing. The read of all accounts reports its cause.
+    private func loadDetails(of subject: AccessSubject, at revision: UInt64?) async {
+        var control = AccessControl()
+        control.revision = revision
+        switch subject {
+        case .user(let name): control.users = [AccessControl.User(name: name)]
+        case .role(let name): control.roles = [AccessControl.Role(name: name)]
+        }
+        try? await readUsers(&control) { _ in }
+        Self.addHeldRoles(to: &control)
+        try? await readRoles(&control) { _ in }
+        mailbox.post(.accounts(.details(control)))
     }
 
     private static func isAboutRights(_ error: EtcdError) -> Bool {
@@ -79,45 +99,47 @@ struct AccessCommands: SessionPart {
         control.roles.sort { $0.name < $1.name }
     }
 
-    private func readUsers(_ control: inout AccessControl) async throws {
-        let client = client
-        let names = control.users.prefix(AccessControl.detailLimit).map(\.name)
-        let roles = try await ask(names) { name in try await client.roles(of: name.text).map { RoleName($0) }.sorted() }
-        for index in names.indices { control.users[index].roles = roles[index] }
-        // If the list of roles is refused, the user's own roles can still be read.
-        let own = Set(roles.compactMap { $0 }.joined()).subtracting(control.roles.map(\.name)).subtracting([.root])
-        if !control.refusals.isEmpty {
-            control.roles = (control.roles + own.map { AccessControl.Role(name: $0) }).sorted { $0.name < $1.name }
+    private static func addHeldRoles(to control: inout AccessControl) {
+        let held = Set(control.users.compactMap(\.roles).joined()).subtracting(control.roles.map(\.name) + [.root])
+        control.roles = (control.roles + held.map { AccessControl.Role(name: $0) }).sorted { $0.name < $1.name }
+    }
+
+    private func readUsers(_ control: inout AccessControl, beforeBatch report: (AccessControl) -> Void) async throws {
+        for batch in control.users.indices.prefix(AccessControl.detailLimit).chunks(ofCount: Self.questionsAtOnce) {
+            report(control)
+            let roles = try await ask(batch.map { control.users[$0].name }) { [client] name in
+                try await client.roles(of: name.text).map { RoleName($0) }.sorted()
+            }
+            for (index, held) in zip(batch, roles) { control.users[index].roles = held }
         }
     }
 
-    private func readRoles(_ control: inout AccessControl) async throws {
-        let client = client
-        let names = control.roles.prefix(AccessControl.detailLimit).map(\.name)
-        let rights = try await ask(names) { name in try await client.permissions(of: name.text) }
-        for index in names.indices { control.roles[index].rights = rights[index] }
+    private func readRoles(_ control: inout AccessControl, beforeBatch report: (AccessControl) -> Void) async throws {
+        for batch in control.roles.indices.prefix(AccessControl.detailLimit).chunks(ofCount: Self.questionsAtOnce) {
+            report(control)
+            let rights = try await ask(batch.map { control.roles[$0].name }) { [client] name in
+                try await client.permissions(of: name.text)
+            }
+            for (index, granted) in zip(batch, rights) { control.roles[index].rights = granted }
+        }
     }
 
-    /// Sends a request for each name, some in parallel, within the limited rate. nil: refused, or deleted since.
+    /// Sends a request for each name, and pauses after a full batch. nil: refused, or deleted since.
     private func ask<Name: Sendable, Answer: Sendable>(
         _ names: [Name], _ question: @escaping @Sendable (Name) async throws -> Answer
     ) async throws -> [Answer?] {
-        var answers: [Answer?] = []
-        answers.reserveCapacity(names.count)
-        for batch in names.chunks(ofCount: Self.questionsAtOnce) {
-            let start = Clock.monotonicNanoseconds()
-            answers += try await batch.concurrentMap(width: batch.count) { name -> Answer? in
-                do {
-                    return try await question(name)
-                } catch let error as EtcdError
-                    where Self.isAboutRights(error) || error.isService(.userNotFound) || error.isService(.roleNotFound)
-                {
-                    return nil
-                }
+        let start = Clock.monotonicNanoseconds()
+        let answers = try await names.concurrentMap(width: names.count) { name -> Answer? in
+            do {
+                return try await question(name)
+            } catch let error as EtcdError
+                where Self.isAboutRights(error) || error.isService(.userNotFound) || error.isService(.roleNotFound)
+            {
+                return nil
             }
-            let left = Self.questionsMilliseconds - Int64(Clock.microseconds(since: start) / 1_000)
-            if left > 0, answers.count < names.count { try await Clock.sleep(for: .milliseconds(left)) }
         }
+        let left = Self.questionsMilliseconds - Int64(Clock.microseconds(since: start) / 1_000)
+        if left > 0, names.count == Self.questionsAtOnce { try await Clock.sleep(for: .milliseconds(left)) }
         return answers
     }
 

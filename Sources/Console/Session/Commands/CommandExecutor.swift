@@ -13,7 +13,8 @@ typealias CommandOutcome = CommandResult.Outcome
 final class CommandExecutor: Sendable {
     /// A kind of work of which only one runs at a time.
     enum Slot: Hashable {
-        case authors, search, comparison, registry, accounts, snapshot, transfer, listedValues, directoryContent
+        case authors, search, comparison, registry, accounts, accountDetails, snapshot, transfer, listedValues
+        case directoryContent
         /// The reads before a write.
         case read(RequestID)
     }

@@ -14,6 +14,8 @@ package struct AccessState: Sendable {
     var heardAt: Moment?
     /// The question that is under way.
     var askedAt: Moment?
+    /// The last selection whose details were requested.
+    var detailed: AccessSubject?
     /// Those that pass the filters of their lists.
     private(set) var users: [AccessControl.User] = []
     private(set) var roles: [AccessControl.Role] = []
@@ -29,6 +31,19 @@ package struct AccessState: Sendable {
 
     package var user: AccessControl.User? { users.indices.contains(userList.selection) ? users[userList.selection] : nil }
     package var role: AccessControl.Role? { roles.indices.contains(roleList.selection) ? roles[roleList.selection] : nil }
+
+    /// The selection, if its details would come late or never, and have not been requested.
+    var lacking: AccessSubject? {
+        guard let control, control.failure == nil,
+            !control.isComplete || max(control.users.count, control.roles.count) > AccessControl.detailLimit
+        else { return nil }
+        var found: AccessSubject?
+        if subject == .role, let role, role.rights == nil { found = .role(role.name) }
+        if subject == .user, let user, user.roles?.allSatisfy({ $0 == .root || control.role($0)?.rights != nil }) != true {
+            found = .user(user.name)
+        }
+        return found == detailed ? nil : found
+    }
 
     /// After news or another filter.
     mutating func rebuild() {

@@ -13,13 +13,19 @@ extension AccessScreen {
     // MARK: Asking
 
     package mutating func advance() {
-        guard let due, due <= now else { return }
+        if let subject = state.lacking {
+            state.detailed = subject
+            ask(.access(.loadDetails(subject, revision: state.control?.revision)))
+        }
+        guard let listsDue, listsDue <= now else { return }
         state.askedAt = now
         ask(.access(.load(unlessRevision: state.control?.isComplete == true ? state.control?.revision : nil)))
     }
 
+    package var due: Moment? { state.lacking == nil ? listsDue : now }
+
     /// nil: it is known, and the servers do not count changes, so that all would have to be read again to see one. F5 does.
-    package var due: Moment? {
+    private var listsDue: Moment? {
         if let asked = state.askedAt { return asked.later(by: Self.responseTimeout) }
         guard let control = state.control, let heard = state.heardAt else { return now }
         if replay != nil { return nil }
@@ -46,7 +52,10 @@ extension AccessScreen {
         case .unchanged:
             state.askedAt = nil
             state.heardAt = now
-        case .read(let control):
+        case .details(let details):
+            state.control?.fill(from: details)
+            state.rebuild()
+        case .read(var control):
             let isOver = control.isComplete || control.failure != nil
             state.askedAt = isOver ? nil : now
             if isOver { state.heardAt = now }
@@ -55,6 +64,8 @@ extension AccessScreen {
                 state.control!.failure = control.failure
                 return
             }
+            if let old = state.control, !old.isComplete, old.failure == nil { control.fill(from: old) }
+            if isOver { state.detailed = nil }
             state.control = control
             state.rebuild()
         case .refused(let user, let reason):
