@@ -66,7 +66,8 @@ extension Observer {
     /// The facts about a member whose change makes the last round obsolete.
     fileprivate struct Outline: Equatable {
         var id: MemberID
-        var isRunning: Bool
+        /// A member that refuses connections seems down, until its peers show that it runs.
+        var state: MemberCondition
         var isUp: Bool
         var role: MemberState.Role
         var hearsLeader: Bool?
@@ -74,7 +75,7 @@ extension Observer {
         var lostPeers: [MemberID]
 
         init(_ member: MemberState) {
-            (id, isRunning, isUp, role) = (member.id, member.presence == .answers, member.isUp, member.role)
+            (id, state, isUp, role) = (member.id, member.presence.state, member.isUp, member.role)
             (hearsLeader, refusal) = (member.hearsLeader, member.refusal)
             lostPeers = member.peers?.filter { $0.isConnected == false }.map(\.id) ?? []
         }

@@ -150,8 +150,8 @@ package struct Advice {
                     "The log of \(names) has \(starts) starts that ended without an error, so another start will not "
                     + "help. Look for \(killer(of: group))"
             }
-            return
-                "\(names) got a signal \(run.seconds) s after the start. Unless you sent it, look for \(killer(of: group))"
+            return "\(names) got a signal \(run.seconds) s after the start. Unless you sent it, look for "
+                + killer(of: group)
         case .replace(let cause): return "\(loss(cause, of: names, isOne: isOne)) \(replacement(of: group))"
         case .reconnect:
             return cluster.kind == .attached ? linkRepair(of: group) : "Repair the links of \(names)."

@@ -49,7 +49,7 @@ struct AccessCommands: SessionPart {
             if let known, known == control.revision { return mailbox.post(.accounts(.unchanged)) }
             try await readNames(&control)
             mailbox.post(.accounts(.read(control)))
-            // Each report also shows the view that the work goes on.
+            // Each report also shows the view that the work continues.
             let report: (AccessControl) -> Void = { mailbox.post(.accounts(.read($0))) }
             try await readUsers(&control, beforeBatch: report)
             // If the list of roles is refused, the user's own roles can still be read.
