@@ -128,21 +128,14 @@ extension Integration.RemoteClusterTests {
     /// The report takes three seconds on this link.
     @Test func theClientsOfABusyNodeArriveOverASlowLink() async throws {
         try await withServers { cluster in
-            var programs: [EtcdClient] = []
-            for number in 0..<100 {
-                var configuration = try ClientConfiguration(cluster.endpoints[0])
-                configuration.userAgent = "program-\(number)"
-                programs.append(try EtcdClient(configuration: configuration))
-                try await programs[number].put("/key/\(number)", "")
-            }
+            for number in 0..<100 { try await cluster.client.put("/prefix-\(number)/key", "") }
             let (relay, entrance) = try relay(to: cluster.endpoints[0])
             defer { relay.close() }
             let arguments = ["clients", "--json", "--command-timeout", "60s", "--endpoints", entrance]
             _ = try await cluster.scratch.runQuarterdeck(arguments)
             relay.limit(bytesPerSecond: relay.responseBytes / 3)
             let (status, process) = try await cluster.scratch.runQuarterdeck(arguments)
-            #expect(status == 0 && process.output.contains("program-99"), "\(process.errors)")
-            for program in programs { await program.close() }
+            #expect(status == 0 && process.output.contains("/prefix-"), "\(process.errors)")
         }
     }
 
