@@ -68,7 +68,11 @@ final class LMDBEnvironment: @unchecked Sendable {
     private static var inserting: UInt32 { UInt32(MDB_RESERVE) }
 
     func commit(_ batch: BackendBatch) throws(BackendError) {
-        try write { transaction throws(BackendError) in try apply(batch.sequence, transaction) }
+        try write { transaction throws(BackendError) in
+            var changes = batch.sequence
+            try putCopied(&changes, transaction)
+            try apply(changes, transaction)
+        }
         if batch.sequence.contains(where: { if case .put(.key, _, _) = $0 { true } else { false } }) {
             try noteLastPage()
         }
@@ -99,10 +103,7 @@ final class LMDBEnvironment: @unchecked Sendable {
                 if appender == nil {
                     try check(mdb_cursor_open(transaction, database(.key), &appender), "put into key")
                 }
-                var status = put(.key, key, value) { mdb_cursor_put(appender, $0, $1, Self.appending) }
-                if status == MDB_KEYEXIST {
-                    status = put(.key, key, value) { mdb_cursor_put(appender, $0, $1, Self.inserting) }
-                }
+                let status = key.withUnsafeBytes { key in value.withUnsafeBytes { append(key, $0, with: appender) } }
                 try check(status, "put into key")
             case .put(let table, let key, let value):
                 let status = put(table, key, value) { mdb_put(transaction, database(table), $0, $1, Self.inserting) }
@@ -119,6 +120,20 @@ final class LMDBEnvironment: @unchecked Sendable {
                 try check(mdb_drop(transaction, database(table), 0), "clear \(table.name)")
             }
         }
+    }
+
+    private func putCopied(_ changes: inout BackendBatch.Changes, _ transaction: OpaquePointer) throws(BackendError) {
+        var appender: OpaquePointer?
+        var status = mdb_cursor_open(transaction, database(.key), &appender)
+        defer { if let appender { mdb_cursor_close(appender) } }
+        while status == MDB_SUCCESS, changes.lendCopied({ status = append($0, $1, with: appender) }) {}
+        try check(status, "put into key")
+    }
+
+    private func append(_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer, with cursor: OpaquePointer?) -> Int32 {
+        let status = put(.key, raw: key, value) { mdb_cursor_put(cursor, $0, $1, Self.appending) }
+        guard status == MDB_KEYEXIST else { return status }
+        return put(.key, raw: key, value) { mdb_cursor_put(cursor, $0, $1, Self.inserting) }
     }
 
     @inline(__always)

@@ -15,18 +15,21 @@ public struct RestoredTables {
     public init() {}
 
     /// The entries of a table come in the order of their keys.
-    public mutating func take(_ table: Table, key: [UInt8], value: [UInt8], into batch: inout BackendBatch) {
+    public mutating func take(
+        _ table: Table, key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, into batch: inout BackendBatch
+    ) {
         switch table {
         // Of another cluster, and written anew.
         case .members, .membersRemoved: return
         // What else is there is consensus' and the old cluster's.
         case .meta:
-            if MetaKey.ofCompaction.contains(key), !planted(.restoresForgetCompaction) { marks.append((key, value)) }
+            guard MetaKey.ofCompaction.contains([UInt8](key)), !planted(.restoresForgetCompaction) else { return }
+            marks.append(([UInt8](key), [UInt8](value)))
             return
         case .key, .lease, .cluster, .alarm, .auth, .authUsers, .authRoles:
             if table == .lease, planted(.leavesLeasesOutOfRestores) { return }
-            if table == .key, let main = key.withUnsafeBytes({ Table.mainRevision(ofKey: $0) }) { revision = main }
-            batch.put(table, key, value)
+            if table == .key, let main = Table.mainRevision(ofKey: key) { revision = main }
+            batch.copy(table, key, value)
             stateHash.fold(UInt64(table.rawValue), UInt64(key.count), UInt64(value.count))
             stateHash.fold(key)
             stateHash.fold(value)

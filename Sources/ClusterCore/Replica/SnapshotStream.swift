@@ -146,8 +146,8 @@ public struct SnapshotAssembly {
                 let count = try reader.readVarint()
                 guard count <= UInt64(raw.count) else { throw .truncated }
                 for _ in 0..<count {
-                    let key = try reader.readCounted()
-                    batch.put(table, key, try reader.readCounted())
+                    let key = try reader.readCountedSlice()
+                    batch.copy(table, key, try reader.readCountedSlice())
                 }
                 guard reader.isAtEnd else { throw .malformed("bytes behind a snapshot chunk") }
                 received += count
@@ -160,6 +160,6 @@ public struct SnapshotAssembly {
 
     private mutating func commit() throws {
         try backend.commit(batch)
-        batch = BackendBatch()
+        batch.removeAll()
     }
 }

@@ -29,7 +29,7 @@ extension Simulation {
         var tables = RestoredTables(), batch = BackendBatch()
         for table in Table.allCases {
             try reader.scan(table, from: []) { key, value in
-                tables.take(table, key: [UInt8](key), value: [UInt8](value), into: &batch)
+                tables.take(table, key: key, value: value, into: &batch)
                 return true
             }
         }

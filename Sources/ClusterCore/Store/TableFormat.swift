@@ -11,6 +11,12 @@ extension Table {
     /// The revision that an entry of `Table.key` belongs to; nil when it is none.
     public static func mainRevision(ofKey key: UnsafeRawBufferPointer) -> Int64? { parseChangeKey(key)?.main }
 
+    /// The key that an entry of `Table.key` changes. nil: it only marks a raised revision, or it is damaged.
+    package static func change(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> (of: Key, deletes: Bool)? {
+        guard let change = parseChangeKey(key), let view = KeyValueView(value), view.keyCount > 0 else { return nil }
+        return (Key([UInt8](view.key(in: value))), change.isTombstone)
+    }
+
     /// Why an entry cannot be one of this table; nil when it can. Whatever passes, `KeyValueStore.load` and `LeaseTable.load` take.
     public func fault(key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> String? {
         switch self {

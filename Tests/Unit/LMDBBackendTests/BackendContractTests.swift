@@ -395,3 +395,20 @@ extension BackendReader {
         #expect(stat(scratch.path, &status) == 0 && status.st_size == 64 << 10)
     }
 }
+
+@Test(arguments: Kind.allCases, [false, true])
+func copiedRecordsArriveInAnyOrderAndBeforeLaterChanges(kind: Kind, isListed: Bool) throws {
+    let scratch = ScratchFile(), backend = try make(kind, scratch)
+    var batch = BackendBatch()
+    for (table, key, value) in [(Table.key, "b", "1"), (.lease, "l", "2"), (.key, "a", ""), (.key, "c", "3")] {
+        bytes(key).withUnsafeBytes { key in bytes(value).withUnsafeBytes { batch.copy(table, key, $0) } }
+    }
+    batch.delete(.key, bytes("c"))
+    if isListed { batch.changes += [] }
+    #expect(batch.changes.count == 5 && batch.bytes == 8)
+    try backend.commit(batch)
+    let reader = try backend.makeReader()
+    #expect(try reader.pairs(.key) == [[bytes("a"), []], [bytes("b"), bytes("1")]])
+    #expect(try reader.value(.lease, "l") == "2")
+    withExtendedLifetime(scratch) {}
+}

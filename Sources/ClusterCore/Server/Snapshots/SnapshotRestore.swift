@@ -141,7 +141,7 @@ public struct SnapshotRestore: Sendable {
         var batch = BackendBatch()
         func commit() throws {
             try backend.commit(batch)
-            batch = BackendBatch()
+            batch.removeAll()
             tell()
         }
         var tables = RestoredTables()
@@ -153,12 +153,16 @@ public struct SnapshotRestore: Sendable {
                 continue
             }
             while try cursor.advance() {
-                let (entry, fault) = cursor.withEntry { key, value in ((key: [UInt8](key), value: [UInt8](value)), table.fault(key: key, value: value)) }
-                if let fault { throw SnapshotError("\(path) is damaged: \(fault)") }
-                guard entry.key.count <= AuthStore.maxNameBytes else {
-                    throw SnapshotError("\(path): a name in \(table.name) has \(entry.key.count) bytes, and this store takes \(AuthStore.maxNameBytes) at most: rename it before the snapshot")
+                let refusal: String? = cursor.withEntry { key, value in
+                    if let fault = table.fault(key: key, value: value) { return "\(path) is damaged: \(fault)" }
+                    guard key.count <= AuthStore.maxNameBytes else {
+                        return "\(path): a name in \(table.name) has \(key.count) bytes, and this store takes "
+                            + "\(AuthStore.maxNameBytes) at most: rename it before the snapshot"
+                    }
+                    tables.take(table, key: key, value: value, into: &batch)
+                    return nil
                 }
-                tables.take(table, key: entry.key, value: entry.value, into: &batch)
+                if let refusal { throw SnapshotError(refusal) }
                 if batch.bytes >= SnapshotRestore.batchBytes { try commit() }
             }
         }

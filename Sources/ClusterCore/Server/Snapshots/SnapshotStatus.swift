@@ -45,9 +45,8 @@ public struct SnapshotStatus: Hashable, Sendable {
                         guard isKeyTable else { return }
                         fault = Table.key.fault(key: key, value: value)
                         if let revision = Table.mainRevision(ofKey: key) { status.revision = revision }
-                        guard let name = Self.key(of: value) else { return }
-                        // The key of a deletion has a mark after its revision.
-                        if key.count == 18 { live.remove(name) } else { live.insert(name) }
+                        guard let change = Table.change(key: key, value: value) else { return }
+                        if change.deletes { live.remove(change.of) } else { live.insert(change.of) }
                     }
                     if let fault { throw SnapshotError("\(path) is damaged: \(fault)") }
                     status.totalKeys += 1
@@ -61,15 +60,5 @@ public struct SnapshotStatus: Hashable, Sendable {
         } catch let fault as BoltFault {
             throw SnapshotError("\(path): \(fault)")
         }
-    }
-
-    /// nil: the record only marks a revision that a restore has raised, or it is damaged.
-    private static func key(of record: UnsafeRawBufferPointer) -> Key? {
-        var reader = ByteReader(record)
-        while let (field, type) = try? reader.readTag() {
-            if field == 1 { return (try? reader.readCounted()).map { Key($0) } }
-            guard (try? reader.skip(type)) != nil else { break }
-        }
-        return nil
     }
 }
