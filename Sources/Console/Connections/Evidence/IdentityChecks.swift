@@ -48,7 +48,8 @@ struct IdentityChecks: Sendable {
     ///
     /// Addresses that only the members advertise may mean another machine here, as a container's 127.0.0.1 does. So
     /// another cluster at one of them counts only if a member has responded at its own advertised address.
-    mutating func choose(given: [EndpointIdentity], advertised: [EndpointIdentity]) {
+    /// - Parameter isFinal: false while another cluster may be waiting for the login.
+    mutating func choose(given: [EndpointIdentity], advertised: [EndpointIdentity], isFinal: Bool) {
         func rank(_ group: [EndpointIdentity]) -> (Int, Int, Int, UInt64) {
             let isKnown = isChosen && group[0].clusterID == clusterID
             let listed = group.compactMap(\.members?.count).max() ?? 0
@@ -57,7 +58,7 @@ struct IdentityChecks: Sendable {
         // If no given endpoint responds now, the members that were found earlier still know their cluster.
         let clusters = EndpointIdentity.clusters(among: given.isEmpty ? advertised.filter { !isForeign($0) } : given)
         guard let best = clusters.max(by: { rank($0) < rank($1) }) else { return (home, strangers) = ([], []) }
-        (clusterID, isChosen) = (best[0].clusterID, true)
+        (clusterID, isChosen) = (best[0].clusterID, isChosen || isFinal)
         for identity in best { owners[identity.endpoint] = identity.memberID }
         let others = clusters.filter { $0 != best }.flatMap(\.self)
         let foreign = advertised.filter { !best.allSatisfy($0.isOfSameCluster) }

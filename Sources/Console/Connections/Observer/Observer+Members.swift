@@ -231,8 +231,10 @@ extension Observer {
             return found.others.filter { isFresh || $0.clusterID != known.clusterID }
         }
         let before = contact.identity
+        let awaitsLogin: Bool = given.contains { $0.response.refusal.map(login.isTokenRejected) == true }
         contact.identity.choose(
-            given: given.compactMap(\.identity) + balanced, advertised: advertised.compactMap(\.identity))
+            given: given.compactMap(\.identity) + balanced, advertised: advertised.compactMap(\.identity),
+            isFinal: !awaitsLogin)
         let chosen = ClusterFingerprint(cluster: contact.identity.clusterID)
         if let reason = chosen.difference(from: ClusterFingerprint(cluster: before.clusterID)) {
             forgetCluster(before.isChosen ? reason : nil)
