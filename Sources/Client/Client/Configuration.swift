@@ -70,7 +70,7 @@ public struct ClientConfiguration: Sendable {
     /// For TCP, TLS and the server's first frame together.
     public var dialTimeout: TimeSpan = .seconds(2)
     /// Limit for calls that do not name their own; covers retries. `lock` and `campaign` wait without a limit unless they name one.
-    public var requestTimeout: TimeSpan = .seconds(5)
+    public var requestTimeout: TimeSpan = Self.standardRequestTimeout
     /// A connection with open calls that was silent this long is probed. etcd punishes less than 5 s.
     public var keepAliveInterval: TimeSpan = .seconds(6)
     /// A probe unanswered this long ends the connection. Then its watches continue elsewhere.
@@ -114,6 +114,13 @@ public struct ClientConfiguration: Sendable {
 
     /// A configuration with every other setting at its default.
     public init(endpoints: [Endpoint]) { self.endpoints = endpoints }
+
+    /// The timeout of a call that has a usual one of its own. A `requestTimeout` above the default raises it.
+    package func timeout(usually usual: TimeSpan) -> TimeSpan {
+        requestTimeout > Self.standardRequestTimeout ? max(usual, requestTimeout) : usual
+    }
+
+    private static let standardRequestTimeout = TimeSpan.seconds(5)
 
     /// Endpoints as text, each one alone or several joined by commas.
     public init(_ endpoints: String...) throws(EtcdError) {

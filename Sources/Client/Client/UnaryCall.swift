@@ -139,7 +139,7 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if endpoint != nil { core.doubtToken(usedToken) }
         let silent = core.configuration.waitsForFullLink ? running?.connection.endpoint : nil
         abandonAttempt()
-        let last = lastFailure?.description ?? silent.map { "\($0.text) did not respond" }
+        let last = lastFailure?.description ?? silent.map { "\($0.text) did not respond to \(method.name)" }
         complete(.failure(EtcdError.deadlineExceeded(last: last)))
     }
 

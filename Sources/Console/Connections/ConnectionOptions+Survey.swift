@@ -56,7 +56,7 @@ extension ConnectionOptions {
     /// The members' names by their IDs. Blocks. Empty: no member responds soon.
     package func memberNames() -> [MemberID: String] {
         guard let client = try? EtcdClient(configuration: configurationForMembers()) else { return [:] }
-        let options = CallOptions(timeout: .seconds(2))
+        let options = CallOptions(timeout: client.configuration.timeout(usually: .seconds(2)))
         let list = try? blocking { try await client.members(isLinearizable: false, options: options) }
         let named = (list?.members ?? []).filter { !$0.name.isEmpty }
         return Dictionary(named.map { ($0.id, $0.name) }) { first, _ in first }

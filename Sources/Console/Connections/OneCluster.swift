@@ -1,3 +1,4 @@
+import Base
 import Client
 import QuarterdeckSystem
 
@@ -7,13 +8,18 @@ extension EtcdClient {
     /// - Throws: `CommandFailure` that names the clusters.
     @discardableResult
     package func requireOneCluster() async throws -> ClusterIdentity? {
-        do {
-            return try await checkOneCluster()
-        } catch let mismatch as ClusterMismatch {
-            throw CommandFailure(mismatch)
-        } catch is EtcdError {
-            return nil
+        // One endpoint that hangs must not cost the user's whole timeout.
+        let usual: TimeSpan = .seconds(2)
+        for timeout in Set([usual, configuration.timeout(usually: usual)]).sorted() {
+            do {
+                return try await checkOneCluster(timeout: timeout)
+            } catch let mismatch as ClusterMismatch {
+                throw CommandFailure(mismatch)
+            } catch is EtcdError {
+                continue
+            }
         }
+        return nil
     }
 }
 

@@ -70,7 +70,7 @@ final class WriteSearch: Sendable {
     {
         let id = CallID(write.call)
         let query = RangeQuery(.single(write.call.key), keysOnly: true)
-        guard let current = try? await client.range(query, options: CallOptions(timeout: .seconds(2))) else {
+        guard let current = try? await client.range(query) else {
             return nil
         }
         let (newest, last) = (current.header.revision, current.kvs.first?.modRevision)

@@ -103,7 +103,7 @@ struct MemberCommands: SessionPart {
             throw NodeHostError("there is no way to \(monitor.name(of: member)) from here")
         }
         func size() async -> Int64? {
-            try? await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
+            try? await client.status(of: endpoint).dbSizeBytes
         }
         let before = await size()
         monitor.excuse(member, seconds: Self.longLimit.nanoseconds / 1_000_000_000)
@@ -111,7 +111,7 @@ struct MemberCommands: SessionPart {
         try await commands.write(
             id, { try await client.defragment(endpoint, options: CallOptions(timeout: Self.longLimit)) }
         ) {
-            let size = try await client.status(of: endpoint, options: CallOptions(timeout: .seconds(5))).dbSizeBytes
+            let size = try await client.status(of: endpoint).dbSizeBytes
             if let before, size < before { return .done(()) }
             return .hidden("its file has \(Format.bytes(Int(size))), as before")
         }
@@ -155,7 +155,8 @@ struct MemberCommands: SessionPart {
         let learners = monitor.cluster.members.filter { $0.role == .learner }.map(\.id)
         let voters = monitor.reachable().filter { !learners.contains($0.key) }
         guard voters.count > 1 else { throw NodeHostError("fewer than two voters can be asked from here") }
-        let found = try await MemberHashes.fetch(from: voters, client, timeout: Self.checksumLimit)
+        let timeout: TimeSpan = client.configuration.timeout(usually: Self.checksumLimit)
+        let found = try await MemberHashes.fetch(from: voters, client, timeout: timeout)
         monitor.observer.send(.hashes(found.hashes, found.revision))
         let checksums = found.hashes.sorted { $0.key < $1.key }.map { member, hash in
             HistoryComparison.Checksum(member: member, hash: hash.hash, compactRevision: hash.compactRevision)

@@ -230,7 +230,8 @@ package final class ClusterWriter {
     private func send(_ transaction: Transaction, writing keys: [[UInt8]]) async throws -> TransactionResult {
         unanswered = keys
         do {
-            let result = try await client.txn(transaction, options: CallOptions(timeout: order.timeout))
+            let options = CallOptions(timeout: client.configuration.timeout(usually: order.timeout))
+            let result = try await client.txn(transaction, options: options)
             unanswered = []
             return result
         } catch let error as EtcdError where !error.leavesWriteOpen {
@@ -311,7 +312,7 @@ package final class ClusterWriter {
     /// In the order of the keys; nil for those that do not exist.
     private func read(_ keys: [[UInt8]]) async throws -> [KeyValue?] {
         var lookup = KeyLookup(client)
-        lookup.options = CallOptions(timeout: hasAnswered ? order.timeout : nil)
+        lookup.options = CallOptions(timeout: hasAnswered ? client.configuration.timeout(usually: order.timeout) : nil)
         if hasAnswered, serverVersion == nil {
             serverVersion = (try? await client.status(options: lookup.options).version) ?? ""
         }

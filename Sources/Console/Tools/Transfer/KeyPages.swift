@@ -49,7 +49,7 @@ package struct KeyPages {
             let query = RangeQuery(range.range, limit: limit, revision: revision, keysOnly: keysOnly)
             let page: RangeResult
             // A cluster that nobody has reached yet is not waited for so long.
-            let options = CallOptions(timeout: cluster == 0 ? nil : max(KeyPages.timeout, client.configuration.requestTimeout))
+            let options = CallOptions(timeout: cluster == 0 ? nil : client.configuration.timeout(usually: Self.timeout))
             do { page = try await client.range(query, options: options) } catch let error as EtcdError where limit > 1 && error.exceedsMessageLimit {
                 limit = max(1, limit / 4)
                 continue
