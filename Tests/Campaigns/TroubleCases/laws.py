@@ -38,7 +38,9 @@ def violations(answers: list[Answer], further: list[Answer], truth: Truth) -> li
 
 def about_order(first: Answer, second: Answer) -> Iterator[str]:
     def outline(answer: Answer) -> str:
-        alerts = sorted(f"{alert.rule} {alert.subject}".strip() for alert in answer.alerts)
+        # Each outlet times its own calls, so only one of them may meet a slow one.
+        found = [alert for alert in answer.alerts if alert.rule != "quarterdeckSlowCalls"]
+        alerts = sorted(f"{alert.rule} {alert.subject}".strip() for alert in found)
         return f"{answer.status} [{', '.join(alerts)}]"
 
     if outline(first) != outline(second):
