@@ -74,6 +74,10 @@ public final class LedgerConnection {
         if account == nil { join(ledger.account(of: origin, at: now), at: now) }
         guard let account, account.report.summedPrograms == 0 else { return }
         account.hasCalled = true
+        // A console that shares a local proxy with other programs would hide them.
+        let isConsole: (String) -> Bool = { $0.hasPrefix(ProgramIdentity.consoleLibrary) }
+        let known: String = account.report.identity.library
+        if isConsole(origin.library), !known.isEmpty, !isConsole(known) { return }
         account.report.identity.library = origin.library
         account.report.identity.certificate = origin.certificate
     }

@@ -125,7 +125,7 @@ extension Integration.RemoteClusterTests {
         }
     }
 
-    /// The report takes three seconds on this link.
+    /// The report takes three seconds on this link. The relay and the client are one process, as behind a local proxy.
     @Test func theClientsOfABusyNodeArriveOverASlowLink() async throws {
         try await withServers { cluster in
             for number in 0..<100 { try await cluster.client.put("/prefix-\(number)/key", "") }
