@@ -176,6 +176,8 @@ extension EtcdClient {
         }
         var found = [known]
         var hasFailed = false
+        // If no sample arrives, the link may only be too slow for them.
+        var hasReached = false
         for _ in 0..<EtcdClient.maxWaves {
             let wave = await Array(0..<EtcdClient.samplesInWave).concurrentMap { [configuration] _ in
                 await sample(token: configuration.token)
@@ -185,10 +187,12 @@ extension EtcdClient {
                 found.append(identity)
             }
             hasFailed = hasFailed || wave.contains(nil)
+            hasReached = hasReached || wave.contains { $0 != nil }
             // A member that does not answer would cost the whole timeout in each wave.
             if found.count == 1 || wave.count(where: { $0 == nil }) > 1 { break }
         }
-        return BalancedMembers(Array(found.dropFirst()), hasStranger: hasFailed && found.count == known.members?.count)
+        let hasStranger: Bool = hasFailed && hasReached && found.count == known.members?.count
+        return BalancedMembers(Array(found.dropFirst()), hasStranger: hasStranger)
     }
 }
 

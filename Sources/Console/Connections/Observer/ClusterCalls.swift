@@ -54,7 +54,8 @@ struct ClusterCalls: Sendable {
             .commit(await call(ports[endpoint], timeout: timeouts.longest) { try await client.alarms(options: $0) })
         case .members(let endpoint):
             .members(await call(ports[endpoint]) { try await client.members(isLinearizable: false, options: $0) })
-        case .others(let known): .others(await client.others(behind: known, timeout: timeout))
+        case .others(let known):
+            .others(await client.others(behind: known, timeout: timeouts.timeout(at: known.endpoint, atLeast: timeout)))
         case .read(let endpoint): .read(await call(endpoint, connectsAnew: true, reader.run))
         case .reread(let endpoint): .read(await call(endpoint, reader.run))
         case .timing(let endpoint, let withRead): await timing(at: ports[endpoint], withRead: withRead)
