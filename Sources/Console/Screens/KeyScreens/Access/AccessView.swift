@@ -84,13 +84,14 @@ extension AccessScreen {
     }
 
     private func count(_ shown: Int, of all: Int?) -> [Span] {
-        // A list that was refused is not known to be empty.
-        if all == 0, state.control?.refusals.isEmpty == false { return [] }
+        // A list that was refused or not read is not known to be empty.
+        if all == 0, state.control?.refusals.isEmpty == false || state.control?.failure != nil { return [] }
         return all.map { [Span(shown == $0 ? Format.count($0) : "\(Format.count(shown)) of \(Format.count($0))", .dim)] } ?? []
     }
 
     private func emptyLines(_ none: String, _ isFiltered: Bool, in own: Panel) -> [[Span]] {
-        guard let control = state.control, control.failure == nil else { return [] }
+        guard let control = state.control else { return [[Span("reading…", .dim)]] }
+        guard control.failure == nil else { return [[Span(replay == nil ? "the read has failed" : "not recorded", .dim)]] }
         if isFiltered { return [[Span("no name matches", .dim)]] }
         guard control.refusals.isEmpty else { return [[Span("not shown to you", .dim)]] }
         // The key adds to the list that has the focus.
