@@ -297,7 +297,7 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
         // etcd ends a connection whose probes come too often.
         guard isWaiting || now - pingSentAt >= .nanoseconds(min(keepAliveInterval, ClientConnection.leastInterval).nanoseconds) else { return }
         if !isWaiting { ping() }
-        let limit = min(configuration.keepAliveTimeout, ClientConnection.overdueTimeout)
+        let limit = min(configuration.keepAliveTimeout, configuration.overdueTimeout)
         let deadline = min(isWaiting ? pingDeadline! : .distantFuture, now + .nanoseconds(limit.nanoseconds))
         pingDeadline = deadline
         keepAliveTask?.cancel()
@@ -305,8 +305,6 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     }
 
     private static let leastInterval = TimeSpan.seconds(5)
-    /// For the answer to a probe when another answer is overdue already.
-    private static let overdueTimeout = TimeSpan.seconds(2)
 
     private func ping() {
         pingSentAt = .now()

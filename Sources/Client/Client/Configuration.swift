@@ -75,6 +75,8 @@ public struct ClientConfiguration: Sendable {
     public var keepAliveInterval: TimeSpan = .seconds(6)
     /// A probe unanswered this long ends the connection. Then its watches continue elsewhere.
     public var keepAliveTimeout: TimeSpan = .seconds(3)
+    /// The same at most, when the response to a call is overdue already.
+    package var overdueTimeout: TimeSpan = .seconds(2)
     /// Wait before a further attempt of a call, and before the first reconnect.
     public var minimumBackoff: TimeSpan = .milliseconds(25)
     /// The wait doubles up to this.

@@ -139,7 +139,8 @@ final class UnaryCall: CallReceiver, @unchecked Sendable {
         if endpoint != nil { core.doubtToken(usedToken) }
         let silent = core.configuration.waitsForFullLink ? running?.connection.endpoint : nil
         abandonAttempt()
-        let last = lastFailure?.description ?? silent.map { "\($0.text) did not respond to \(method.name)" }
+        var last = lastFailure?.description ?? silent.map { "\($0.text) did not respond" }
+        if core.configuration.waitsForFullLink { last = last.map { "\($0) (\(method.name))" } }
         complete(.failure(EtcdError.deadlineExceeded(last: last)))
     }
 

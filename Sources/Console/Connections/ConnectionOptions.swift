@@ -153,7 +153,8 @@ extension ConnectionOptions {
         configuration.requestTimeout = TimeSpan(nanoseconds: commandTimeoutNanoseconds)
         // The cluster is usually close, so detect a dead member quickly and reconnect quickly.
         configuration.keepAliveInterval = .seconds(5)
-        configuration.keepAliveTimeout = .seconds(2)
+        configuration.keepAliveTimeout = configuration.timeout(usually: .seconds(2))
+        configuration.overdueTimeout = configuration.keepAliveTimeout
         configuration.maximumBackoff = .milliseconds(500)
         configuration.maximumLoginBackoff = .seconds(60)
         return configuration

@@ -139,6 +139,16 @@ extension Integration.RemoteClusterTests {
         }
     }
 
+    @Test func theUsersTimeoutAlsoHoldsForPings() throws {
+        var options = ConnectionOptions(endpoints: ["127.0.0.1:1"])
+        #expect(try options.configurationForMembers().overdueTimeout == .seconds(2))
+        options.commandTimeoutNanoseconds = 30_000_000_000
+        let raised = try options.configurationForMembers()
+        #expect(raised.keepAliveTimeout == .seconds(30) && raised.overdueTimeout == .seconds(30))
+        #expect(raised.timeout(usually: .seconds(20)) == .seconds(30))
+        #expect(raised.timeout(usually: .seconds(120)) == .seconds(120))
+    }
+
     @Test func anEditInAFullClusterNamesTheCauseAndTheFix() async throws {
         try await withRealEtcd { endpoint, _ in
             let client = try EtcdClient(endpoints: [endpoint])

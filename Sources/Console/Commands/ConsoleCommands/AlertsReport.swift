@@ -56,6 +56,8 @@ struct AlertsReport {
     let opened: OpenedCluster
     let signals: SignalInbox
     let flags: AlertFlags
+    /// Of a request. Without `--for`, the first answer gets at least this time.
+    let timeoutNanoseconds: Int64
 
     /// For a cluster that does not answer, or cannot be asked.
     static let unknownStatus: Int32 = 3
@@ -115,7 +117,8 @@ struct AlertsReport {
         var check = OneTimeCheck()
         while true {
             let isDecided = check.isDecided(cluster, at: Clock.now()) || !hasAnswered
-            let left = start + (isDecided ? span : limit) - Clock.monotonicNanoseconds()
+            let least: Int64 = hasAnswered || flags.span != nil ? 0 : timeoutNanoseconds
+            let left = start + max(least, isDecided ? span : limit) - Clock.monotonicNanoseconds()
             guard left > 0 else { return (cluster, nil) }
             _ = qd_wait([opened.mailbox.descriptor, signals.descriptor], 2, min(left, 250_000_000))
             if let signal = signals.take().first(where: \.asksToEnd) { return (cluster, signal) }

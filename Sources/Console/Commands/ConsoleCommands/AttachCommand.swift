@@ -70,7 +70,8 @@ package struct AttachCommand: ParsableCommand {
                 // The last lines have a member's fatal error. The whole past would cost each check megabytes.
                 for place in sources.indices { sources[place].pastCommand = nil }
                 let opened = try OpenedCluster(cluster, connection, logs: sources)
-                return try AlertsReport(opened: opened, signals: signals, flags: alerts).run()
+                let timeout: Int64 = connection.commandTimeoutNanoseconds
+                return try AlertsReport(opened: opened, signals: signals, flags: alerts, timeoutNanoseconds: timeout).run()
             } catch let failure as CommandFailure {
                 // A monitor must not take this for a warning.
                 throw CommandFailure(description: failure.description, status: AlertsReport.unknownStatus)

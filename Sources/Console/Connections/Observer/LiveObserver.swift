@@ -35,6 +35,7 @@ package final class LiveObserver: Sendable {
         let configuration = client.configuration
         var options = options
         (options.usesTLS, options.hasPassword) = (configuration.tls != nil, configuration.password != nil)
+        options.patience = configuration.timeout(usually: .zero)
         if let route = configuration.route as? TunnelRoute { options.metricsPorts = Set(route.metrics.keys) }
         self.client = client
         self.tasks = tasks

@@ -179,7 +179,8 @@ extension Observer {
         guard silences.count == directory.statuses.count else { return isDecided || directory.members.isEmpty }
         // A load balancer may have chosen a member that hangs. The next connection reaches another one.
         inspection.silences += 1
-        return !silences.contains(where: \.mayPass) || inspection.silences >= Inspection.maxSilences
+        guard silences.contains(where: \.mayPass) else { return true }
+        return inspection.silences >= Inspection.maxSilences && now.since(inspection.start) >= options.patience
     }
 
     // MARK: The probes of a round

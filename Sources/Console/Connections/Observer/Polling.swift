@@ -22,6 +22,8 @@ extension Observer {
         /// Whether endpoints without a scheme use TLS.
         var usesTLS = false
         var hasPassword = false
+        /// An inspection without any response lasts at least this long.
+        var patience: TimeSpan = .zero
 
         package init(_ polling: Polling) { self.polling = polling }
 

@@ -86,13 +86,17 @@ package struct ClusterLink: Sendable {
         var source: ClusterFingerprint = try await client.location()
         let file = try FileSink(path, replaces: true)
         var hash = SnapshotDigest(), written: UInt64 = 0, at: Moment?
-        for try await piece in client.snapshot(of: endpoint) {
-            // The member had chosen what to send before it sent anything.
-            if at == nil { at = Clock.now() }
-            try file.write(piece.bytes)
-            hash.update(piece.bytes)
-            written += UInt64(piece.bytes.count)
-            progress(written, written + piece.remainingBytes)
+        do {
+            for try await piece in client.snapshot(of: endpoint) {
+                // The member had chosen what to send before it sent anything.
+                if at == nil { at = Clock.now() }
+                try file.write(piece.bytes)
+                hash.update(piece.bytes)
+                written += UInt64(piece.bytes.count)
+                progress(written, written + piece.remainingBytes)
+            }
+        } catch EtcdError.transport(let place, let reason, let wasSent) {
+            throw EtcdError.transport(endpoint: place, reason: "\(reason) (Snapshot)", wasSent: wasSent)
         }
         try Task.checkCancellation()
         guard hash.isValid, let at else { throw CommandFailure(description: "the snapshot of \(endpoint.text) was damaged in transfer: its sha256 checksum is wrong") }

@@ -104,6 +104,8 @@ package final class ClusterWriter {
 
     /// etcd takes requests of 1.5 MiB, with all that is in them. Small ones also keep others from waiting long.
     private static let batchLimitBytes = 1 << 20
+    /// Socket buffers hide the progress of a request, so it gets the time that it would need on such a link.
+    private static let slowestBytesPerSecond = 20_000
     private static let leaseMemory = 100_000
     /// How often one transaction has its leases granted again. Only another client would end them that fast.
     private static let expiryLimit = 3
@@ -197,7 +199,9 @@ package final class ClusterWriter {
                     let isGuarded = records.count > 1 || conflicts < 8 || order.keepsExisting
                     let guards = wanted.map { Comparison(.single(Key(records[$0].key)), .equal, .modRevision(present[$0]?.modRevision ?? .zero)) }
                     let began = ContinuousClock.now
-                    let result = try await send(Transaction(if: isGuarded ? guards : [], then: puts), writing: wanted.map { records[$0].key })
+                    let result = try await send(
+                        Transaction(if: isGuarded ? guards : [], then: puts), writing: wanted.map { records[$0].key },
+                        bytes: wanted.reduce(0) { $0 + records[$1].value.count })
                     let now = ContinuousClock.now
                     guard result.succeeded else {
                         conflicts += 1
@@ -227,10 +231,13 @@ package final class ClusterWriter {
     }
 
     /// Sends writes, which count as unanswered until their keys are read if no answer comes.
-    private func send(_ transaction: Transaction, writing keys: [[UInt8]]) async throws -> TransactionResult {
+    private func send(_ transaction: Transaction, writing keys: [[UInt8]], bytes: Int = 0) async throws
+        -> TransactionResult
+    {
         unanswered = keys
         do {
-            let options = CallOptions(timeout: client.configuration.timeout(usually: order.timeout))
+            let upload: TimeSpan = .seconds(Int64(bytes / Self.slowestBytesPerSecond))
+            let options = CallOptions(timeout: client.configuration.timeout(usually: order.timeout) + upload)
             let result = try await client.txn(transaction, options: options)
             unanswered = []
             return result
