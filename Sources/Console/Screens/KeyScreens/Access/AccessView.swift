@@ -161,6 +161,7 @@ extension AccessScreen {
         guard let control = state.control else { return }
         var known: Set<KeyRange> = []
         let ranges = control.roles.flatMap { $0.rights ?? [] }.filter { known.insert($0.range).inserted }
+        guard control.isComplete || !ranges.isEmpty else { return }
         if ranges.isEmpty { return drawPlaceholder(&canvas, area, control.refusals.isEmpty ? "No role has a permission yet." : "The permissions are not shown to you.") }
         _ = area.takeTop(1)
         var columns = [
