@@ -71,7 +71,8 @@ package struct AttachCommand: ParsableCommand {
                 for place in sources.indices { sources[place].pastCommand = nil }
                 let opened = try OpenedCluster(cluster, connection, logs: sources)
                 let timeout: Int64 = connection.commandTimeoutNanoseconds
-                return try AlertsReport(opened: opened, signals: signals, flags: alerts, timeoutNanoseconds: timeout).run()
+                let report = AlertsReport(opened: opened, signals: signals, flags: alerts, timeoutNanoseconds: timeout)
+                return try report.run()
             } catch let failure as CommandFailure {
                 // A monitor must not take this for a warning.
                 throw CommandFailure(description: failure.description, status: AlertsReport.unknownStatus)

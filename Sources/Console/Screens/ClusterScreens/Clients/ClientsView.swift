@@ -40,7 +40,8 @@ extension ClientsScreen {
         let rate = ClientText.rate(present.reduce(0) { $0 + callRate($1) })
         // The row for the others also counts programs that have left.
         let bound: String = present.contains { $0.report.summedPrograms > 0 } ? "At least " : ""
-        let subject = present.count == 1 ? "\(busiest.name) makes" : "\(bound)\(Format.count(present.count)) programs make"
+        let several: String = "\(bound)\(Format.count(present.count)) programs make"
+        let subject = present.count == 1 ? "\(busiest.name) makes" : several
         let fact = "\(subject) \(rate) \(rate == "1" ? "call" : "calls") a second."
         let failed = present.reduce(0) {
             $0 + $1.series(60, at: now.later(by: .seconds(1)), \.failed).reduce(0) { $0 + ($1 ?? 0) }
