@@ -255,6 +255,16 @@ import Testing
         #expect(rights() == [Permission(.read, .prefix(Key("/app/")))])
     }
 
+    @Test func aRoleIsNotCalledUnusedWhileUsersAreUnread() {
+        var session = Self.play(.many)
+        session.cluster.accounts.add(.addRole("zone"))
+        session.wait(12_000)
+        session.press(KeyPress(.tab), KeyPress("G"))
+        #expect(session.screen.contains("its users are not known"))
+        session.press(KeyPress("D"), KeyPress("y"))
+        #expect(session.screen.contains("who are not known") && session.cluster.accounts.control.role("zone") != nil)
+    }
+
     @Test func aDeletedRoleComesBackWithItsUsers() {
         var session = Self.play(.on)
         let before = session.cluster.accounts.control

@@ -45,6 +45,11 @@ package struct AccessState: Sendable {
         return found == detailed ? nil : found
     }
 
+    /// False: a role may have users whom `holders(of:)` does not list.
+    var knowsAllHolders: Bool {
+        control.map { $0.refusals.isEmpty && $0.users.allSatisfy { $0.roles != nil } } ?? false
+    }
+
     /// After news or another filter.
     mutating func rebuild() {
         users = control?.users.filter { userList.cursor.passes([$0.name.text]) } ?? []

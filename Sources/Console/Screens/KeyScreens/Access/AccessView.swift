@@ -91,7 +91,7 @@ extension AccessScreen {
 
     private func emptyLines(_ none: String, _ isFiltered: Bool, in own: Panel) -> [[Span]] {
         guard let control = state.control else { return [[Span("reading…", .dim)]] }
-        guard control.failure == nil else { return [[Span(replay == nil ? "the read has failed" : "not recorded", .dim)]] }
+        guard control.failure == nil else { return [[Span("not read", .dim)]] }
         if isFiltered { return [[Span("no name matches", .dim)]] }
         guard control.refusals.isEmpty else { return [[Span("not shown to you", .dim)]] }
         // The key adds to the list that has the focus.
@@ -140,6 +140,7 @@ extension AccessScreen {
     private var rightFacts: [Span] {
         guard let control = state.control, state.subject == .role, let role = state.role else { return [] }
         let holders = control.holders(of: role.name)
+        if holders.isEmpty, !state.knowsAllHolders { return [Span("its users are not known", .dim)] }
         return [Span(holders.isEmpty ? "no user has it" : "used by \(Self.list(holders))", .dim)]
     }
 

@@ -1,3 +1,4 @@
+import QuarterdeckAuth
 import QuarterdeckModel
 import QuarterdeckScreenKit
 import QuarterdeckWidgets
@@ -73,16 +74,18 @@ extension AccessScreen {
 
     mutating func askDelete(_ role: AccessControl.Role) {
         let holders = state.control?.holders(of: role.name) ?? []
+        let isUnused: Bool = holders.isEmpty && state.knowsAllHolders
         let lines: [[Span]] = [
             [Span(role.name.text, .text, .bold), Span(role.rights.map { "  \(Format.plural(Int64($0.count), "permission"))" } ?? "", .dim)],
-            [
-                Span(
-                    holders.isEmpty ? "No user has it." : "Revoked from \(Self.list(holders)).",
-                    holders.isEmpty ? .dim : .warn)
-            ],
+            [Span(isUnused ? "No user has it." : "Revoked from \(affected(holders)).", isUnused ? .dim : .warn)],
         ]
         let change = ChangeAccess(verb: "delete role", title: "Delete this role?", lines: lines, steps: [.deleteRole(role.name)], receipt: "role \(role.name) deleted")
-        overlay = Confirmation(change, proof: holders.isEmpty && mode != .ask ? nil : Self.proof(role.name.text))
+        overlay = Confirmation(change, proof: isUnused && mode != .ask ? nil : Self.proof(role.name.text))
+    }
+
+    private func affected(_ holders: [UserName]) -> String {
+        guard !state.knowsAllHolders else { return Self.list(holders) }
+        return holders.isEmpty ? "its users, who are not known" : "\(Self.list(holders)), and perhaps others"
     }
 
     mutating func askRevoke(_ row: AccessState.RightRow) {
@@ -98,9 +101,10 @@ extension AccessScreen {
                     receipt: "role \(row.role) revoked from \(user.name)"))
         } else if let right = row.right {
             let holders = state.control?.holders(of: row.role) ?? []
+            let isUnused: Bool = holders.isEmpty && state.knowsAllHolders
             let lines: [[Span]] = [
                 [Span("\(right.kind.words) ", .dim), Span(right.rangeText, .text, .bold)],
-                [Span(holders.isEmpty ? "No user has the role." : "Affects \(Self.list(holders)).", .dim)],
+                [Span(isUnused ? "No user has the role." : "Affects \(affected(holders)).", .dim)],
             ]
             overlay = Confirmation(
                 ChangeAccess(
