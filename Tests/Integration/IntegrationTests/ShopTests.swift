@@ -317,7 +317,8 @@ extension Integration.ShopTests {
             let leader: KeyValue? = try await keys("/shop/election/").min { $0.createRevision < $1.createRevision }
             return try await keys("/shop/services/") + [leader].compactMap(\.self)
         }
-        try terminal.wait(for: "the sample shop runs", seconds: 60)
+        // After a second election at the start, its steps take the place of the events.
+        try terminal.wait("the shop", seconds: 60) { $0.text.contains(#/the sample shop runs|Z stop the sample shop/#) }
         try await eventually("five entries and a leader") { try await claims().count == services.count + 1 }
         try await awaitOrders(6)
         let before: [KeyValue] = try await claims()
@@ -333,14 +334,18 @@ extension Integration.ShopTests {
         try await awaitOrders(12)
         #expect(try await claims() == before)
         terminal.send("#")
-        try terminal.wait(for: "CALLS/S", seconds: 60)
-        // A program with a trouble has a mark behind its name. This test's own client may have one.
-        let rows: [Substring] = terminal.screen.text.split(separator: "\n")
-        for service in ["mailer", "checkout", "catalog", "scheduler-1", "scheduler-2"] {
-            let row: Substring = try #require(
-                rows.first { $0.dropFirst(2).hasPrefix(service + " ") && $0.contains("   n") })
-            #expect(!row.contains("!"), "\(terminal.screen.text)")
+        var rows: [Substring] = []
+        let names = ["mailer", "checkout", "catalog", "scheduler-1", "scheduler-2"]
+        // The titles of the columns may arrive before the rows.
+        try terminal.wait("a row for each service", seconds: 60) { screen in
+            let lines: [Substring] = screen.text.split(separator: "\n")
+            rows = names.compactMap { name in
+                lines.first { $0.dropFirst(2).hasPrefix(name + " ") && $0.contains("   n") }
+            }
+            return screen.text.contains("CALLS/S") && rows.count == names.count
         }
+        // A program with a trouble has a mark behind its name. This test's own client may have one.
+        #expect(!rows.contains { $0.contains("!") }, "\(terminal.screen.text)")
         await client.close()
         terminal.signal(SIGTERM)
         try console.expectEnd(status: 143)
@@ -349,7 +354,8 @@ extension Integration.ShopTests {
     @Test func theShopEndsForTheCourse() async throws {
         let console = try PlaygroundConsole(nodes: 3, isBare: true)
         let terminal = console.terminal
-        try terminal.wait(for: "the sample shop runs", seconds: 60)
+        // After a second election at the start, its steps take the place of the events.
+        try terminal.wait("the shop", seconds: 60) { $0.text.contains(#/the sample shop runs|Z stop the sample shop/#) }
         terminal.send("\u{e}y")
         // The page chooses its view before it offers the next one.
         try terminal.wait("the first lesson", seconds: 60) {
