@@ -328,8 +328,8 @@ let tools = [
     tool(
         "Campaigns/Torture",
         [
-            "Base", "Client", "Platform", "Processes", "Server", "Simulation", "TestSupport", "ArgumentParser",
-            "Logging", "NIOCore", "NIOPosix",
+            "Base", "Client", "Platform", "Processes", "Server", "Simulation", "TestCertificates", "TestSupport",
+            "ArgumentParser", "Logging", "NIOCore", "NIOPosix",
         ]),
     tool("Benchmarks/Load", ["Base", "GRPC", "ArgumentParser", "NIOCore", "NIOPosix"]),
     .executableTarget(

@@ -30,6 +30,7 @@ actor Cluster {
     nonisolated let settings: Settings
     nonisolated let network: PeerNetwork
     nonisolated let endpoints: [Endpoint]
+    nonisolated let protection: Protection?
     private(set) var members: [Member]
     /// Ends that nobody asked for.
     private(set) var unexpected: [String] = []
@@ -45,13 +46,23 @@ actor Cluster {
         }
         for index in 0..<options.previousCount { members[index].runsPrevious = true }
         network = PeerNetwork(members.map { PeerNetwork.Place(port: $0.advertisedPeerPort, memberPort: $0.peerPort) })
-        endpoints = try members.map { try Endpoint("127.0.0.1:\($0.clientPort)") }
-        asker = try Cluster.client(endpoints)
+        protection = options.previousBinary == nil ? nil : try Protection(options)
+        let host: String = Cluster.host(protection)
+        endpoints = try members.map { try Endpoint("\(host):\($0.clientPort)") }
+        asker = try Cluster.client(endpoints, protection)
+    }
+
+    private static func host(_ protection: Protection?) -> String {
+        protection == nil ? "http://127.0.0.1" : "https://127.0.0.1"
     }
 
     /// - Parameter history: hears what the library finds wrong with a server and puts right by itself.
-    nonisolated static func client(_ endpoints: [Endpoint], telling history: HistoryRecorder? = nil) throws -> EtcdClient {
+    nonisolated static func client(
+        _ endpoints: [Endpoint], _ protection: Protection? = nil, as user: String? = "root",
+        telling history: HistoryRecorder? = nil
+    ) throws -> EtcdClient {
         var configuration = ClientConfiguration(endpoints: endpoints)
+        protection?.configure(&configuration, user: user)
         if let history { configuration.logger = Logger(label: "torture") { _ in WarningListener(history: history) } }
         configuration.dialTimeout = .milliseconds(500)
         configuration.maximumBackoff = .milliseconds(250)
@@ -65,13 +76,16 @@ actor Cluster {
 
     private func command(_ index: Int) -> [String] {
         let member = members[index]
-        let cluster = members.map { "\($0.name)=http://127.0.0.1:\($0.advertisedPeerPort)" }.joined(separator: ",")
+        let host: String = Cluster.host(protection)
+        let cluster = members.map { "\($0.name)=\(host):\($0.advertisedPeerPort)" }.joined(separator: ",")
         var flags = ["--name", member.name, "--data-dir", dataDirectory(index),
-                     "--listen-client-urls", "http://127.0.0.1:\(member.clientPort)", "--advertise-client-urls", "http://127.0.0.1:\(member.clientPort)",
-                     "--listen-peer-urls", "http://127.0.0.1:\(member.peerPort)", "--initial-advertise-peer-urls", "http://127.0.0.1:\(member.advertisedPeerPort)",
+                     "--listen-client-urls", "\(host):\(member.clientPort)",
+                     "--advertise-client-urls", "\(host):\(member.clientPort)",
+                     "--listen-peer-urls", "\(host):\(member.peerPort)",
+                     "--initial-advertise-peer-urls", "\(host):\(member.advertisedPeerPort)",
                      "--initial-cluster", cluster, "--initial-cluster-token", "torture",
                      "--heartbeat-interval", "\(settings.heartbeatMilliseconds)", "--election-timeout", "\(settings.electionMilliseconds)",
-                     "--snapshot-count", "\(settings.snapshotCount)"]
+                     "--snapshot-count", "\(settings.snapshotCount)"] + (protection?.flags ?? [])
         switch options.engine {
         case .quarterdeck:
             flags += ["--experimental-snapshot-catchup-entries", "\(settings.catchUpEntries)", "--supervised", "\(getpid())"]

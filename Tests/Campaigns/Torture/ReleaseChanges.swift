@@ -3,7 +3,7 @@ import Client
 import Foundation
 
 /// The last part of a run with two releases, still under load: a snapshot in each direction, a rolling upgrade and a
-/// rollback. The faults before it have met the mixed cluster.
+/// rollback. The faults before it have met the mixed cluster. Each member that returns must enforce the logins.
 struct ReleaseChanges: Sendable {
     let cluster: Cluster
     let client: EtcdClient
@@ -37,17 +37,22 @@ struct ReleaseChanges: Sendable {
         let ids: [MemberID] = await cluster.ids()
         func sent() -> Int { cluster.countLines(of: leader, with: ["snapshot sent", "\(ids[follower])"]) }
         func installed() -> Int { cluster.countLines(of: follower, with: ["snapshot installed"]) }
-        for _ in 0..<5 {
+        for attempt in 0..<5 {
             try await wait("n\(leader + 1) to lead") { await moveLeader(to: leader) }
             let before: (sent: Int, installed: Int) = (sent(), installed())
             await cluster.kill(follower)
             // A leader keeps its log for a follower that has responded within an election timeout.
             try await Task.sleep(for: .milliseconds(cluster.settings.electionMilliseconds))
+            // The follower can learn this user only from the snapshot.
+            let user: String = "n\(follower + 1)-was-absent-\(attempt)"
+            let atLeader = CallOptions(endpoint: cluster.endpoints[leader])
+            try await client.addUser(user, password: Protection.password, options: atLeader)
             let left: UInt64 = await applied(leader)
             let entries = UInt64(4 * (cluster.settings.snapshotCount + cluster.settings.catchUpEntries))
             try await wait("\(entries) entries") { await applied(leader) > left + entries }
             try await cluster.start(follower)
             try await waitUntilCurrent(follower)
+            try await expect(.permissionDenied, at: follower, for: user)
             let isSent: Bool = await condition(withinSeconds: 2) { sent() > before.sent }
             if isSent, installed() > before.installed { return }
         }
@@ -62,7 +67,27 @@ struct ReleaseChanges: Sendable {
         await cluster.kill(index, signal: isKilled ? SIGKILL : SIGTERM)
         await cluster.setRunsPrevious(index, byPrevious)
         try await cluster.start(index)
+        try await expect(.userEmpty, at: index, for: nil)
         try await waitUntilCurrent(index)
+    }
+
+    /// Reads from the member's own store until it responds, so that this also covers the first moments after a start.
+    private func expect(_ refusal: ServiceError, at index: Int, for user: String?) async throws {
+        let reader: EtcdClient = try Cluster.client([cluster.endpoints[index]], cluster.protection, as: user)
+        let caller: String = "n\(index + 1) and \(user ?? "a client without a login")"
+        var response: String?
+        try await wait("a response between \(caller)") {
+            do {
+                _ = try await reader.range(RangeQuery(TortureKeys.range, isSerializable: true))
+                response = "the keys"
+            } catch EtcdError.service(let error) where error.code != .unavailable {
+                response = error.message
+            } catch {}
+            return response != nil
+        }
+        await reader.close()
+        guard response != refusal.message else { return }
+        throw TortureError("\(caller): expected \(refusal.message), got \(response ?? ""); logs in \(options.directory)")
     }
 
     private func moveLeader(to index: Int) async -> Bool {

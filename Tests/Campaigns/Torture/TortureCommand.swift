@@ -20,7 +20,7 @@ package struct TortureCommand: AsyncParsableCommand {
     @Option(help: "kill, pause, net, disk, all or none.") var profile = TortureOptions.Profile.all
     @Option(help: "quarterdeck, or etcd for comparison.") var engine = TortureOptions.Engine.quarterdeck
     @Option(help: "The program quarterdeck. (default: beside this program)") var binary: String?
-    @Option(help: "The program of the previous release. The run then ends with an upgrade and a rollback.")
+    @Option(help: "The program of the previous release. The run then has TLS, logins, an upgrade and a rollback.")
     var previous: String?
     @Option(help: "Members that begin with that program.") var onPrevious: Int = 1
     @Option(help: "Where data, logs and history go. (default: a new directory, removed after a run without faults)") var dataDir: String?

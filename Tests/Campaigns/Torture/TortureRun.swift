@@ -63,8 +63,11 @@ struct TortureRun: Sendable {
         let control = LoadControl(clients: options.clientCount)
         let watchesEnd = Atomic64()
 
-        let everywhere = try Cluster.client(endpoints, telling: history)
-        let pinned = try endpoints.map { try Cluster.client([$0], telling: history) }
+        let everywhere = try Cluster.client(endpoints, cluster.protection, telling: history)
+        if cluster.protection != nil { try await Protection.enableLogins(with: everywhere) }
+        let pinned = try endpoints.map {
+            try Cluster.client([$0], cluster.protection, as: Protection.applicationUser, telling: history)
+        }
         func session(_ member: Int?) -> WatchSession {
             WatchSession(client: member.map { pinned[$0] } ?? everywhere, history: history, clock: clock, memberID: member.map { ids[$0].rawValue } ?? 0,
                          endpoint: member.map { endpoints[$0] })
