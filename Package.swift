@@ -94,7 +94,7 @@ func system(_ path: String, _ pkgConfig: String, apt: String) -> Target {
     .systemLibrary(name: moduleName(path), path: "Sources/\(path)", pkgConfig: pkgConfig, providers: [.apt([apt])])
 }
 
-/// A command of `quarterdeck-tools`.
+/// A part of `quarterdeck-tools`.
 func tool(_ path: String, _ imports: [String]) -> Target {
     .target(
         name: moduleName(path), dependencies: imports.map(dependency), path: "Tests/\(path)", swiftSettings: shipped)
@@ -460,7 +460,7 @@ let suites = [
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestLedger", "TestServers", "TestSession",
             "KeyScreens", "Ledger", "TestTime", "Transfer", "UI", "Widgets", "Wire",
         ]),
-    tests("SimulationTests", ["Auth", "Base", "Log", "Raft", "Replica", "Simulation", "Store"]),
+    tests("SimulationTests", ["Auth", "Base", "HistoryCheckers", "Log", "Raft", "Replica", "Simulation", "Store"]),
     tests("StoreTests", ["Base", "Store"]),
     tests("SupportTests", ["Processes", "Runner"]),
     tests("SystemTests", ["Platform", "System"]),

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckHistoryCheckers
 import QuarterdeckSimulation
 
 /// Says of a run's evidence what was wrong with it. Pure.

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckHistoryCheckers
 import QuarterdeckSimulation
 import Store
 import Testing

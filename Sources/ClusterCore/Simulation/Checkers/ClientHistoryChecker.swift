@@ -511,7 +511,7 @@ extension Operation.Call {
 
 // MARK: Words for people
 
-func show(_ bytes: [UInt8]) -> String {
+package func show(_ bytes: [UInt8]) -> String {
     let isText = bytes.allSatisfy { $0 >= 0x20 && $0 < 0x7f }
     let text = isText ? String(decoding: bytes, as: UTF8.self) : "0x" + Hexadecimal.text(bytes)
     return text.count > 60 ? "\(text.prefix(57))..." : text
@@ -531,7 +531,7 @@ func showRange(_ key: [UInt8], _ end: [UInt8]) -> String {
     end.isEmpty ? show(key) : end == [0] ? "[\(show(key)), all)" : "[\(show(key)), \(show(end)))"
 }
 
-func describe(_ operation: Operation) -> String {
+package func describe(_ operation: Operation) -> String {
     let call = switch operation.call {
     case .put(let key, let value, let lease): "put \(show(key))=\(show(value))\(lease == 0 ? "" : " lease \(lease)")"
     case .delete(let key, let end): "delete \(showRange(key, end))"

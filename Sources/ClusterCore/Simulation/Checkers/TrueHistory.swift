@@ -177,7 +177,7 @@ public struct TrueHistory: Sendable {
 }
 
 /// Whether `[key, end)` in etcd's form holds `candidate`.
-func rangeContains(_ key: [UInt8], _ end: [UInt8], _ candidate: [UInt8]) -> Bool {
+package func rangeContains(_ key: [UInt8], _ end: [UInt8], _ candidate: [UInt8]) -> Bool {
     if end.isEmpty { return candidate == key }
     guard compareBytes(candidate, key) >= 0 else { return false }
     return end == [0] || compareBytes(candidate, end) < 0

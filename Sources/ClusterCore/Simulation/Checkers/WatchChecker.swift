@@ -241,11 +241,3 @@ public struct WatchChecker: Sendable {
         violations.append(violation("watch-previous", "got \(show(event)) of revision \(event.kv.modRevision) with \(event.previous.map { show([$0]) } ?? "nothing") before it, there was \(right.map { show([$0]) } ?? "nothing")"))
     }
 }
-
-/// A whole record at once, for histories that are complete.
-public func checkWatch(_ record: WatchRecord, truth: TrueHistory, mustBeComplete: Bool = false, trustsMoments: Bool = true) -> [Violation] {
-    var checker = WatchChecker(record, trustsMoments: trustsMoments)
-    var violations: [Violation] = []
-    for (at, message) in record.messages { violations += checker.receive(message, at: at, truth: truth) }
-    return violations + checker.finish(truth: truth, mustBeComplete: mustBeComplete)
-}

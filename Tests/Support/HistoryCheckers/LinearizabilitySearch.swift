@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckSimulation
 
 /// Linearizability by search (Wing & Gong, with Lowe's memoisation), without the truth and without trusting the order of revisions: for
 /// samples of a simulation and for histories of real processes.
