@@ -325,11 +325,12 @@ let console = [
 
 let tools = [
     .target(name: moduleName("CSerialTests"), path: "Tests/Support/CSerialTests"),
+    tool("Support/HistoryCheckers", ["Base", "Simulation"]),
     tool(
         "Campaigns/Torture",
         [
-            "Base", "Client", "Platform", "Processes", "Server", "Simulation", "TestCertificates", "TestSupport",
-            "ArgumentParser", "Logging", "NIOCore", "NIOPosix",
+            "Base", "Client", "HistoryCheckers", "Platform", "Processes", "Server", "Simulation", "TestCertificates",
+            "TestSupport", "ArgumentParser", "Logging", "NIOCore", "NIOPosix",
         ]),
     tool("Benchmarks/Load", ["Base", "GRPC", "ArgumentParser", "NIOCore", "NIOPosix"]),
     .executableTarget(
