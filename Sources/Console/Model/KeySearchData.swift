@@ -24,7 +24,7 @@ public struct SearchRequest: Hashable, Sendable {
 
 /// How far back a search for deleted keys reads.
 package enum DeletionDepth: Hashable, Sendable {
-    /// The deletions that were read already, or else those that a comparison of names finds.
+    /// The deletions that were read already, or else those that a cheap replay or a comparison of names finds.
     case usual
     /// The user has also asked for a replay of so many last revisions.
     case revisions(Int64)

@@ -82,14 +82,17 @@ extension Integration.RemoteClusterTests {
             }
             _ = try await client.compact(try await lose("/compacted"))
             _ = try await lose("/old")
+            // A comparison of names finds only this first life of the key.
+            try await client.put("/new", "earlier value")
             _ = try await (0..<1_100).concurrentMap(width: 64) { try await client.put("/busy", "\($0)") }
+            _ = try await client.delete(DeleteCommand(.single(Key("/new"))))
+            for number in 0..<20 { try await client.put("/busy", "\(number)") }
             for key in ["/new", "/again"] { _ = try await lose(key) }
             try await client.put("/again", "present")
             let bench = try ConsoleBench([endpoint], mode: .readWrite)
+            try await bench.wait("the size of the store") { bench.model.cluster.storeBytes != nil }
             bench.type("2/is:del\n")
-            try await bench.wait(for: "Names compared back to rev")
-            // Only the replay finds keys that have lived for one revision.
-            bench.type("[")
+            // Only a replay finds keys that have lived for one revision. A small store gets one unasked.
             try await bench.wait(for: "after revision 3. Older ones are compacted", "value of /old", "value of /new")
             _ = try await lose("/live")
             try await bench.wait(for: "value of /live")

@@ -86,7 +86,7 @@ extension Integration.ServerCostTests {
             bench.type("t")
             try await bench.wait("the search for earlier versions") { bench.keyState.history.isComplete }
             bench.type("i")
-            try await bench.wait(for: "Names compared back to revision 41", "after 1")
+            try await bench.wait(for: "Keys deleted after revision 41", "after 1")
             let text = try await MetricsProbe(try ClientConfiguration(endpoint)).fetch(Endpoint(endpoint))
             let refused = text.split(separator: "\n").filter { $0.contains("grpc_code=\"OutOfRange\"") }
             #expect(refused.compactMap { $0.split(separator: " ").last.flatMap { Int($0) } }.reduce(0, +) <= 1)

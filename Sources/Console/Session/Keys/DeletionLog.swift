@@ -9,7 +9,7 @@ import Synchronization
 /// The deletions below a prefix. Each `DeletionSearch` reads this log.
 ///
 /// It has three sources: the `SeenDeletions` of the index, a `DeletionFinder`, and a watch that leaves out the puts.
-/// That watch begins now, or in the past if the user has asked for a replay.
+/// That watch begins now, or in the past if that is cheap or the user has asked for a replay.
 final class DeletionLog: SessionPart {
     private struct State {
         var deletions: Deque<Deletion> = []
@@ -114,7 +114,10 @@ final class DeletionLog: SessionPart {
             throw CommandFailure(description: "you may read over \(Self.rangeLimit) ranges: add a /prefix")
         }
         let kept = try await reader.keptRevisions(reading: first.range.start)
-        let count: Int64 = if case .revisions(let count) = depth { count } else { 0 }
+        // Only a replay shows that a key has returned for a moment with another value.
+        let all: Int64 = kept.upperBound.since(kept.lowerBound)
+        let isFree: Bool = ReplayBudget(storeBytes: context.monitor.cluster.storeBytes, keptRevisions: all).isFree(all)
+        let count: Int64 = if case .revisions(let count) = depth { count } else if isFree { all } else { 0 }
         let start = DeletionProgress(after: max(kept.lowerBound, kept.upperBound - count), of: kept)
         change { state in
             state.parts = ranges.map { _ in Part(progress: start, lastEventAt: Clock.uptime) }

@@ -77,7 +77,7 @@ extension KeysScreen {
         } else {
             let end = progress.compared == progress.oldest && progress.oldest > 1 ? ", the oldest that is kept" : ""
             texts = [
-                "Names compared back to revision \(compared)\(end). Press [ to find short-lived keys too.",
+                "Names compared back to revision \(compared)\(end). Press [ to find short-lived keys and values too.",
                 "Names compared back to rev \(compared). [ finds short-lived keys too.",
                 "Back to rev \(compared). [ looks deeper.", "[ looks deeper.",
             ]
