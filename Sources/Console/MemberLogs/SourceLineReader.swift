@@ -14,6 +14,9 @@ package struct SourceLineReader {
     private var known: Moment?
     /// The members that write the log, by the collector's label.
     private(set) var writers: [String: MemberID] = [:]
+    /// The members that wrote under a label before its present writer, and the labels to which one has returned.
+    private var earlierWriters: [String: Set<MemberID>] = [:]
+    private var mixedLabels: Set<String> = []
     /// Stands for the writer until a line names it.
     private let unnamedWriter: MemberID
 
@@ -33,8 +36,12 @@ package struct SourceLineReader {
     /// - Parameter now: when the line arrived. nil: it is from the past of a log.
     mutating func line(in envelope: LogEnvelope, names: [MemberID: String], now: Moment?) -> LogLine? {
         let text = envelope.text
-        if let id = Self.writer(namedIn: text) { setWriter(id, of: envelope.label) }
-        let writer = writers[envelope.label] ?? names.first { $0.value == name }?.key ?? unnamedWriter
+        let named: MemberID? = Self.writer(namedIn: text)
+        if let named { setWriter(named, of: envelope.label) }
+        // Any member may have written an unnamed line of a mixed log. For a past log, `LogDigester` drops those.
+        let isInDoubt: Bool = named == nil && now != nil && mixedLabels.contains(envelope.label)
+        let last: MemberID = writers[envelope.label] ?? names.first { $0.value == name }?.key ?? unnamedWriter
+        let writer: MemberID = isInDoubt ? .none : last
         let reader = NodeLogReader(names: names)
         let fields = ConsoleLogFormat.fields(text) ?? FlatJSON.fields(text)
         let fallback = newest ?? now ?? .epoch
@@ -68,7 +75,12 @@ package struct SourceLineReader {
     }
 
     private mutating func setWriter(_ id: MemberID, of label: String) {
-        if writers.count < Self.labelLimit || writers[label] != nil { writers[label] = id }
+        guard writers.count < Self.labelLimit || writers[label] != nil,
+            let last: MemberID = writers.updateValue(id, forKey: label), last != id
+        else { return }
+        let earlier: Set<MemberID> = earlierWriters[label] ?? []
+        if earlier.contains(id) { mixedLabels.insert(label) }
+        if earlier.count < Self.labelLimit { earlierWriters[label] = earlier.union([last]) }
     }
 
     static func writer(namedIn text: String) -> MemberID? {
