@@ -45,7 +45,7 @@ package struct FaultGrammar {
         words = Self.words(of: text)[...]
     }
 
-    static func words(of text: String) -> [String] {
+    package static func words(of text: String) -> [String] {
         var spaced = text.replacing("|", with: " | ").replacing("<->", with: " <=> ").replacing("->", with: " -> ")
         spaced = spaced.replacing(" <=> ", with: " <-> ")
         // A comma separates names, and is a part of a number.

@@ -66,7 +66,7 @@ extension FaultText {
     /// `all` stands for a process ID, which differs in the next run, and for a name that the grammar would split.
     private static func word(forProgram name: String) -> String {
         let first: String = String(name.prefix { $0 != " " })
-        let isWord: Bool = first.allSatisfy { $0.isLetter || $0.isNumber || "._-:".contains($0) }
-        return isWord && !first.isEmpty && Int(first) == nil && first != "for" ? first : ClientFault.everyProgram
+        let isWord: Bool = FaultGrammar.words(of: first) == [first]
+        return isWord && Int(first) == nil && first != "for" ? first : ClientFault.everyProgram
     }
 }

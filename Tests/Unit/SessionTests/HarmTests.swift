@@ -116,6 +116,11 @@ private struct Trial {
         #expect(trial.accounts[1].acts.map(\.phrase) == ["cut client orders"])
     }
 
+    @Test(arguments: [("c++-app", "c++-app"), ("app@2", "app@2"), ("a|b", "all"), ("a,b", "all"), ("17", "all")])
+    func aPhraseNamesEachProgramThatTheGrammarCanRead(name: String, word: String) {
+        #expect(FaultText.phrase(.client(ClientFault(rule: name, .cut(nil)))) { "\($0)" } == "cut client \(word)")
+    }
+
     @Test func aSilenceBelongsOnlyToTheFaultThatBeganIt() {
         var trial = Trial()
         let program = trial.nodes.connect("orders", process: 1)
