@@ -13,6 +13,8 @@ struct Synopsis: ParsableCommand {
 
     // The playground's command is left out: a shell would take the name of a subcommand for its first word.
     @OptionGroup var playground: PlaygroundFlags
+    @OptionGroup var services: ProcfileFlag
+    @OptionGroup var seed: SeedFlags
     @OptionGroup var console: ConsoleFlags
 
     /// Whether these are questions of a shell, or of whoever makes scripts or pages.

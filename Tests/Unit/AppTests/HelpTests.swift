@@ -4,6 +4,7 @@ import Foundation
 import Testing
 
 @testable import QuarterdeckApp
+@testable import QuarterdeckConsoleCommands
 @testable import QuarterdeckPlayground
 @testable import QuarterdeckSystem
 
@@ -63,6 +64,21 @@ import Testing
             found = CommandLineFault(words, in: Quarterdeck.self).line(Quarterdeck.message(for: error))
         }
         #expect(found.contains(answer), "\(found)")
+    }
+
+    @Test func thePlaygroundGroupsItsOptionsWithTheCommonOnesFirst() throws {
+        let help = Quarterdeck.helpMessage(for: PlaygroundCommand.self, columns: 1_000)
+        var groups: [(title: Substring, flags: [Substring])] = []
+        for line in help.split(separator: "\n").drop(while: { !$0.hasPrefix("ARGUMENTS:") }) {
+            if !line.hasPrefix(" ") { groups.append((line, [])) }
+            if line.hasPrefix("  -") { groups[groups.count - 1].flags.append(line.split(separator: " ")[0]) }
+        }
+        let titles = ["ARGUMENTS:", "CLUSTER:", "PROGRAMS:", "INITIAL KEYS:", "CONTAINERS:", "CONSOLE:", "OPTIONS:"]
+        try #require(groups.map { String($0.title) } == titles)
+        let first = groups.compactMap { $0.flags.first.map(String.init) }
+        #expect(first == ["--engine", "--procfile", "--from", "--listen", "--read-only", "--version"])
+        #expect(groups[3].flags.contains("--from-format"))
+        #expect(groups[6].flags == ["--version", "-h,"], "every other option has a group")
     }
 
     @Test func helpOfACommandIsNoMistake() {

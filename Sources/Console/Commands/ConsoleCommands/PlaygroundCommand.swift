@@ -26,10 +26,12 @@ package struct PlaygroundCommand: ParsableCommand {
             """
     )
 
-    @OptionGroup var playground: PlaygroundFlags
-    @OptionGroup var sample: SampleFlag
-    @OptionGroup var container: PlaygroundContainerFlags
-    @OptionGroup var console: ConsoleFlags
+    @OptionGroup(title: "Cluster") var playground: PlaygroundFlags
+    @OptionGroup(title: "Programs") var services: ProcfileFlag
+    @OptionGroup(title: "Programs") var sample: SampleFlag
+    @OptionGroup(title: "Initial keys") var seed: SeedFlags
+    @OptionGroup(title: "Containers") var container: PlaygroundContainerFlags
+    @OptionGroup(title: "Console") var console: ConsoleFlags
     @Argument(parsing: .postTerminator, help: "After --, the command to run.")
     var command: [String] = []
 
@@ -84,9 +86,9 @@ package struct PlaygroundCommand: ParsableCommand {
         let hasTerminal = isatty(STDIN_FILENO) == 1 && isatty(STDOUT_FILENO) == 1
         let printsJSON = program.isEmpty && !hasTerminal && !console.plain
         let variables = PlaygroundVariables.effective(environment, typed: CommandLine.arguments)
-        var setup = try playground.setup(network: network, variables: variables, environment: environment)
+        var setup = try playground.setup(seed: seed, network: network, variables: variables, environment: environment)
         var options = setup.options
-        if !program.isEmpty { options.startsPrograms = true }
+        options.startsPrograms = !program.isEmpty || services.procfile != nil
         if printsJSON || !program.isEmpty, let reason = options.directory?.kept?.missingQuorum {
             throw CommandFailure(description: reason)
         }
@@ -121,7 +123,7 @@ package struct PlaygroundCommand: ParsableCommand {
             let line = PlaygroundModeLine(options: options, notes: printsJSON ? exchange(&setup.notes, with: []) : [])
             if printsJSON { companions.append(line) } else { line.say() }
         }
-        companions += try playground.services(mailbox) { [isPlain = console.plain] service, text, isFailure in
+        companions += try services.companions(mailbox) { [isPlain = console.plain] service, text, isFailure in
             if isPlain || printsJSON {
                 PlainConsole.say("\(service) | \(text)", at: Clock.now(), outlivesReader: printsJSON)
             } else if isFailure, !program.isEmpty {

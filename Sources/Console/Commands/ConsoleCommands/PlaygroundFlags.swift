@@ -27,11 +27,6 @@ package struct PlaygroundFlags: ParsableArguments {
             "Use client ports N, N+10, N+20 ... Each peer port is its client port + 1. "
                 + "(default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
     var basePort: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Run the services of this Procfile beside the nodes, with their addresses in ETCDCTL_ENDPOINTS. "
-                + "The Log view and --plain show their output.", valueName: "file"), completion: .file())
-    var procfile: String?
     @Flag(help: "Require TLS and client certificates. The playground generates the certificates.")
     var tls = false
     @Flag(help: "Enable authentication, and create the users root and app. ETCD_ROOT_PASSWORD sets their password.")
@@ -52,12 +47,6 @@ package struct PlaygroundFlags: ParsableArguments {
         name: .customLong("max-request-bytes"),
         help: ArgumentHelp("Maximum request size in bytes. (default: 1572864)", valueName: "n"))
     var maxRequestBytes: Int?
-    @Option(
-        help: ArgumentHelp(
-            "Import the initial keys from a dump, a snapshot, or a cluster (its name or endpoints). "
-                + "Ignored if --data-dir already has data.", valueName: "source"), completion: .file())
-    var from: String?
-    @OptionGroup var seed: SeedFlags
 
     var engine: PlaygroundOptions.Engine { givenEngine ?? .embedded }
     var nodes: Int { givenNodes ?? 3 }
@@ -83,8 +72,7 @@ package struct PlaygroundFlags: ParsableArguments {
         options.dataDirectory = dataDirectory.map(Paths.expanded)
         (options.usesTLS, options.usesAuth) = (tls, auth)
         options.failsLikeEtcd = failover == .failLikeEtcd
-        options.startsPrograms = procfile != nil
-        (options.maxRequestBytes, options.skipsHashCheck) = (maxRequestBytes, seed.skipsHashCheck)
+        options.maxRequestBytes = maxRequestBytes
         return options
     }
 
@@ -93,12 +81,13 @@ package struct PlaygroundFlags: ParsableArguments {
     /// - Parameter variables: those that stand for flags which were not typed.
     /// - Parameter environment: has etcd's variables.
     func setup(
-        network: PlaygroundNetwork = .loopback, variables: [String: String] = [:],
+        seed flags: SeedFlags, network: PlaygroundNetwork = .loopback, variables: [String: String] = [:],
         environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> PlaygroundSetup {
-        if from == nil { try self.seed.refuseWithoutSource() }
+        let from = flags.from
+        if from == nil { try flags.refuseWithoutSource() }
         var options = options
-        options.network = network
+        (options.network, options.skipsHashCheck) = (network, flags.skipsHashCheck)
         let directory: PlaygroundDirectory
         do {
             directory = try PlaygroundDirectory(options.dataDirectory, basePort: basePort)
@@ -127,7 +116,7 @@ package struct PlaygroundFlags: ParsableArguments {
                 description: "\(name) has only a part of its keys, because --from failed or was interrupted. "
                     + "Give --from again, or choose another --data-dir")
         }
-        let seed = try PlaygroundSeed(from, self.seed)
+        let seed = try PlaygroundSeed(from, flags)
         notes += try seed.protection?.apply(to: &options, source: seed.name) ?? []
         directory.expectSeed(snapshot: seed.snapshot)
         let again =
@@ -143,8 +132,19 @@ package struct PlaygroundFlags: ParsableArguments {
         else { return }
         throw CommandFailure(description: "\(action) the data in \(directory): choose an empty --data-dir")
     }
+}
 
-    func services(extra: [String: String] = [:], _ mailbox: Mailbox, echo: @escaping PlaygroundServices.Echo) throws
+/// The services that run beside a playground.
+package struct ProcfileFlag: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Run the services of this Procfile beside the nodes, with their addresses in ETCDCTL_ENDPOINTS. "
+                + "The Log view and --plain show their output.", valueName: "file"), completion: .file())
+    var procfile: String?
+
+    package init() {}
+
+    func companions(extra: [String: String] = [:], _ mailbox: Mailbox, echo: @escaping PlaygroundServices.Echo) throws
         -> [any PlaygroundCompanion]
     {
         guard let procfile else { return [] }

@@ -9,8 +9,13 @@ import QuarterdeckSystem
 import QuarterdeckTransfer
 import Server
 
-/// The options of `--from`. They are those of `load` and `copy`, so that the advice in their messages applies.
-struct SeedFlags: ParsableArguments {
+/// `--from` and its options. They are those of `load` and `copy`, so that the advice in their messages applies.
+package struct SeedFlags: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Import the initial keys from a dump, a snapshot, or a cluster (its name or endpoints). "
+                + "Ignored if --data-dir already has data.", valueName: "source"), completion: .file())
+    var from: String?
     @Option(
         help: ArgumentHelp(
             "With --from: import only these keys: KEY, DIRECTORY/ or PREFIX*. Can be repeated. (default: all)",
@@ -26,6 +31,8 @@ struct SeedFlags: ParsableArguments {
         help: "Accept a snapshot without a checksum, such as a database from etcd's data directory.")
     var skipsHashCheck = false
     @OptionGroup var source: SourceFlags
+
+    package init() {}
 
     /// The flags that were given, by the kind of source that they need.
     fileprivate var forFiles: [String] {

@@ -82,6 +82,8 @@ package struct TestCommand: ParsableCommand {
     @Flag(help: "Watch the test in the console.")
     var screen = false
     @OptionGroup var playground: PlaygroundFlags
+    @OptionGroup var services: ProcfileFlag
+    @OptionGroup var initialKeys: SeedFlags
     @OptionGroup var console: ConsoleFlags
     @Argument(
         parsing: .postTerminator,
@@ -198,13 +200,13 @@ package struct TestCommand: ParsableCommand {
     private func test() throws -> (TestReport, ExitCode?) {
         let plan = try plan()
         try playground.refuseKeptData(to: "a test would change")
-        let setup = try playground.setup()
+        let setup = try playground.setup(seed: initialKeys)
         setup.notes.forEach(Say.complain)
         let signals = SignalInbox.install()
         let mailbox = Mailbox()
         let printer = TestPrinter(program: name, isASCII: console.ascii, isQuiet: json)
         let tester = Tester(plan, program: name, mailbox: mailbox, printer: screen ? nil : printer)
-        let services = try playground.services(extra: [TraceRecorder.exemptionVariable: "1"], mailbox) { _, _, _ in }
+        let services = try services.companions(extra: [TraceRecorder.exemptionVariable: "1"], mailbox) { _, _, _ in }
         let start = PlaygroundStart(companions: [setup] + services + [tester], snapshot: setup.seed?.snapshot)
         var options = setup.options
         options.startsPrograms = true
