@@ -9,14 +9,6 @@ public struct Campaign: Sendable {
     public var simulated: TimeSpan
     public var jobs: Int
 
-    public init(profile: Profile, first: UInt64, count: UInt64, simulated: TimeSpan, jobs: Int) {
-        self.profile = profile
-        self.first = first
-        self.count = count
-        self.simulated = simulated
-        self.jobs = jobs
-    }
-
     public struct Summary: Sendable {
         public var profile: Profile
         public var runs: UInt64 = 0

@@ -15,7 +15,6 @@ struct EventQueue<Event> {
     /// Makes `tie` unique.
     private var count: UInt64 = 0
 
-    var isEmpty: Bool { heap.isEmpty }
     var nextAt: Moment? { heap.min?.at }
 
     /// - Parameter chance: 32 random bits.

@@ -9,11 +9,9 @@ struct Invariants {
     /// Who led each term that is remembered, ascending by term.
     private var leaders: [(term: UInt64, leader: MemberID)] = []
     private(set) var elections = 0
-    private(set) var checks: UInt64 = 0
 
     /// A member handed a write to its disk: what it appended must match what others have.
     mutating func appending(_ batch: PersistBatch, on process: SimulatedNode.Process) -> Violation? {
-        checks += 1
         for entry in batch.entries {
             let previous = entry.index.rawValue - 1
             let term: UInt64? = if let reset = batch.reset, reset.index.rawValue == previous { reset.term.rawValue } else if entry.index == batch.entries[0].index {
@@ -76,7 +74,6 @@ struct Invariants {
     /// - Returns: entries that are committed as of now, in order, and the first broken promise.
     mutating func turned(_ node: SimulatedNode, _ process: SimulatedNode.Process, at time: Moment, _ nodes: [SimulatedNode],
                          firstCommitted: (UInt64, Ledger.Version) -> Violation?) -> Violation? {
-        checks += 1
         let status = process.replica.status(includingPeers: false)
         let raft = status.raft
         let seen = process.seen

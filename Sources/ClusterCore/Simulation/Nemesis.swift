@@ -569,7 +569,6 @@ final class Nemesis {
             let id = MemberID(0xabc0_0000 + nextMember)
             joining.insert(machine.number)
             let asked = Member(id: id, peerURLs: ["http://n\(machine.number).\(nextMember):2380"], isLearner: chance(50))
-            let number = nextFault
             ask(.changeMembership(.add(asked)), of: node, simulation) { [self] answer in
                 joining.remove(machine.number)
                 guard case .membershipChanged(_, let list) = answer else { return }
@@ -577,7 +576,6 @@ final class Nemesis {
             }
             // An answer may never come.
             later(simulation, after: 20_000_000_000) { [self] in
-                _ = number
                 joining.remove(machine.number)
             }
         case 3, 4:

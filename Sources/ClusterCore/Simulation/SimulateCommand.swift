@@ -69,8 +69,8 @@ public struct SimulateCommand: ParsableCommand {
         let profile = Profile(rawValue: profile)!
         let campaign = Campaign(profile: profile, first: seed, count: seeds, simulated: .seconds(simulated), jobs: jobs)
         if trace || until != nil {
-            let shown: (@Sendable (String) -> Void)? = trace ? { @Sendable line in say(line) } : nil
-            let result = Simulation.run(seed: seed, profile: profile, simulated: .seconds(simulated), events: until ?? .max, trace: Trace(print: shown))
+            let shown: Trace? = trace ? Trace { say($0) } : nil
+            let result = Simulation.run(seed: seed, profile: profile, simulated: .seconds(simulated), events: until ?? .max, trace: shown)
             Self.report(result, always: true, json: json)
             for line in result.nodes { say(line) }
             if result.violation != nil { throw ExitCode(1) }

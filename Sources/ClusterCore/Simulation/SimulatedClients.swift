@@ -403,7 +403,6 @@ final class ClientWorld {
             nextClient += 1
             client.id = nextClient
         case .refused(let text):
-            simulation.statistics.refused += 1
             if dials.users > 0, refusedAsPerson(client, text) { simulation.statistics.denied += 1 }
         default:
             simulation.statistics.acknowledged += 1
@@ -572,7 +571,7 @@ final class ClientWorld {
     }
 }
 
-private extension SeenKeyValue {
+extension SeenKeyValue {
     init(_ kv: KeyValue) {
         self.init(key: kv.key, value: kv.value, createRevision: kv.createRevision.rawValue, modRevision: kv.modRevision.rawValue, version: kv.version, lease: kv.lease.rawValue)
     }

@@ -57,7 +57,6 @@ final class SimulatedNetwork {
         var writer = ByteWriter(capacity: 64)
         message.encodeBody(into: &writer)
         let copies = duplicatePerMille > 0 && generator.next() % 1000 < UInt64(duplicatePerMille) ? 2 : 1
-        simulation.statistics.messages += 1
         for _ in 0..<copies {
             let link = Link(from: node.id.rawValue, to: target.id.rawValue)
             var arrival = simulation.time + transit(node.id, target.id)
@@ -161,7 +160,6 @@ extension Simulation {
     }
 
     private func give(up transfer: SnapshotTransfer, _ target: SimulatedNode) {
-        statistics.failedTransfers += 1
         transfer.isFinished = true
         transfer.reader?.release()
         if target.life == transfer.toLife, target.process != nil, transfer.assembly != nil { target.stores.remove(transfer.storeNumber) }

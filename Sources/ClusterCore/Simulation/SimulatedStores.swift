@@ -76,12 +76,6 @@ public final class SimulatedStores: StoreFiles, @unchecked Sendable {
         return true
     }
 
-    /// The tables of a store as the disk holds them now; nil when there is no such file. No call of the disk, for checks.
-    public func contents(of number: UInt64) -> MemoryBackend? {
-        guard let bytes = disk.bytes(of: directory.path(number)), let id = Self.identifier(bytes) else { return nil }
-        return backends[id - 1]
-    }
-
     /// nil: the file was never written to the end, which counts as missing.
     private static func identifier(_ bytes: [UInt8]) -> Int? {
         guard bytes.count == 8 else { return nil }

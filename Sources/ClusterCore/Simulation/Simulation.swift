@@ -219,7 +219,6 @@ public final class Simulation {
                 nemesis.couldNotStart(node, self)
             } else if node.mayRefuse {
                 node.isLost = true
-                statistics.refusedStarts += 1
             } else if node.hadDiskFault {
                 // It struck in the middle of this attempt.
                 node.hadDiskFault = false
@@ -248,7 +247,6 @@ public final class Simulation {
                                           applied: opened.state.applied.index.rawValue, revision: opened.state.store.revision.rawValue,
                                           authRevision: opened.state.auth.revision, isAuthEnabled: opened.state.auth.isEnabled)
         node.lowestRevision = process.seen.revision
-        statistics.starts += 1
         report(.started(node.id, name: "n\(node.number)", lostEntries: node.lastIndexAtEnd > shadow.last ? shadow.last + 1...node.lastIndexAtEnd : nil))
         trace?.add(self, "n\(node.number) starts, term \(process.seen.term) applied \(process.seen.applied) last \(shadow.last)")
         process.earlyClient = EarlyClient(calling: node, in: self)
@@ -523,7 +521,6 @@ public final class Simulation {
             process.writtenJobs += jobs.count
             if let ticket { post(.persisted(ticket), to: node) }
             if !paths.isEmpty { schedule(.remove(node, life: node.life, paths: paths), after: Int64(diskChance.next() % 50_000_000)) }
-            statistics.syncs += 1
             writeLog(node, process)
             perform(.logChores, on: node)
         } catch {

@@ -1,16 +1,11 @@
 import Base
-import DequeModule
 import Replica
 
 /// Totals of a run.
 public struct Statistics: Sendable {
     public var turns: UInt64 = 0
-    public var messages: UInt64 = 0
-    public var syncs: UInt64 = 0
-    public var starts = 0
     public var deaths = 0
     public var diskFailures = 0
-    public var refusedStarts = 0
     public var snapshots = 0
     /// Entries that leaders read from their logs' files for followers.
     public var entriesRead = 0
@@ -19,13 +14,11 @@ public struct Statistics: Sendable {
     /// Times that a log dropped entries for the disk's sake.
     public var logCuts = 0
     public var defragmentations = 0
-    public var failedTransfers = 0
     public var calls = 0
     public var acknowledged = 0
     public var unknown = 0
     /// Of one run: the unknown calls that were RangeStreams, and that a compaction has ended.
     public var compactedStreams = 0
-    public var refused = 0
     /// Of those refused, for want of a right.
     public var denied = 0
     public var watchEvents = 0
@@ -40,23 +33,13 @@ public struct Statistics: Sendable {
     public init() {}
 }
 
-/// The latest events in words, for a person who replays a failure.
+/// Passes a line for each notable event of a run to `print`.
 public struct Trace: Sendable {
-    private var lines = Deque<String>()
-    private let limit: Int
-    /// Given each line as it happens as well.
-    private let print: (@Sendable (String) -> Void)?
-    public init(limit: Int = 2_000, print: (@Sendable (String) -> Void)? = nil) {
-        self.limit = limit
-        self.print = print
+    let print: @Sendable (String) -> Void
+
+    func add(_ simulation: Simulation, _ text: String) {
+        print("\(seconds(simulation.time)) #\(simulation.events) \(text)")
     }
-    mutating func add(_ simulation: Simulation, _ text: @autoclosure () -> String) {
-        let line = "\(seconds(simulation.time)) #\(simulation.events) \(text())"
-        print?(line)
-        lines.append(line)
-        if lines.count > limit { lines.removeFirst() }
-    }
-    public var text: [String] { Array(lines) }
 }
 
 /// Seconds with milliseconds, the same in every locale.
@@ -81,7 +64,6 @@ public struct RunResult: Sendable {
     public var failure: String?
     /// One line a node at the end.
     public var nodes: [String]
-    public var trace: [String]
 }
 
 extension Simulation {
@@ -118,7 +100,7 @@ extension Simulation {
                 + "detail=\"\(violation.detail)\" digest=\(hex(digest)) replay: \(replay)"
         }
         return RunResult(seed: seed, profile: dials.profile, simulated: time, events: events, digest: digest, violation: violation, statistics: statistics,
-                         dials: description, failure: failure, nodes: nodes.map(describe), trace: trace?.text ?? [])
+                         dials: description, failure: failure, nodes: nodes.map(describe))
     }
 
     private func describe(_ node: SimulatedNode) -> String {

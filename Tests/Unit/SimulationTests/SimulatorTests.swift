@@ -1,7 +1,9 @@
 import Base
-import QuarterdeckSimulation
 import QuarterdeckTestNeeds
+import Synchronization
 import Testing
+
+@testable import QuarterdeckSimulation
 
 /// A few runs of each profile. `Tests/Campaigns/simulations` has many more.
 @Suite(.needs) struct SimulatorTests {
@@ -53,11 +55,14 @@ import Testing
     /// The same seed does the same, event by event; another one does not.
     @Test func aSeedReproducesItsRun() {
         let first = Simulation.run(seed: 17, profile: .swarm, simulated: .seconds(10))
-        let second = Simulation.run(seed: 17, profile: .swarm, simulated: .seconds(10), trace: Trace())
+        let lines = Atomic(0)
+        let trace = Trace { _ in lines.add(1, ordering: .relaxed) }
+        let second = Simulation.run(seed: 17, profile: .swarm, simulated: .seconds(10), trace: trace)
         let other = Simulation.run(seed: 18, profile: .swarm, simulated: .seconds(10))
         #expect(first.digest == second.digest && first.events == second.events && first.statistics.calls == second.statistics.calls)
         #expect(first.digest != other.digest)
-        #expect(!second.trace.isEmpty)
+        let lineCount: Int = lines.load(ordering: .relaxed)
+        #expect(lineCount > 0)
     }
 
     @Test func aRunStopsWhereItIsTold() {

@@ -52,7 +52,6 @@ public struct ClientHistoryChecker: Sendable {
     public let trustsMoments: Bool
     /// Calls that looked below the truth's floor and could not be checked: 0 when `floor(startedBefore:)` is respected.
     public private(set) var unverifiable = 0
-    public private(set) var checked = 0
 
     /// The highest revision that somebody was told of.
     private var seen = Steps(1)
@@ -95,7 +94,6 @@ public struct ClientHistoryChecker: Sendable {
     public mutating func check(_ operation: Operation, truth: TrueHistory) -> [Violation] {
         precondition(operation.end >= lastEnd, "an operation that ended at \(operation.end) behind one of \(lastEnd)")
         lastEnd = operation.end
-        checked += 1
         var violations: [Violation] = []
         follow(truth, into: &violations)
         let bound = max(seen.value(before: operation.start), seenByClient[operation.client] ?? 1)

@@ -212,15 +212,10 @@ public struct LeaseChecker: Sendable {
         guard let lease = leases[id] else { return [] }
         // Before the acknowledgement of its grant it may rightly not be there yet.
         guard let granted = lease.grantAcknowledged, granted < operation.start else { return [] }
-        acknowledgeEnd(id, operation.end)
+        leases[id]!.endAcknowledged = min(lease.endAcknowledged ?? .max, operation.end)
         if options.trustsMoments, lease.ended.map({ $0 > operation.end }) ?? true {
             return [Violation("lease-denied", "\(describe(operation)) did not find the lease, which lives\(lease.ended.map { " until \($0)" } ?? "")")]
         }
         return []
-    }
-
-    private mutating func acknowledgeEnd(_ id: Int64, _ at: Moment) {
-        guard let lease = leases[id] else { return }
-        leases[id]!.endAcknowledged = min(lease.endAcknowledged ?? .max, at)
     }
 }

@@ -45,8 +45,6 @@ struct OrderedHistories: Sendable {
     /// No chunk is empty.
     private var chunks: [[KeyHistory]] = []
 
-    var count: Int { chunks.reduce(0) { $0 + $1.count } }
-
     /// The last chunk that begins at or before `key`; 0 when there is none.
     private func chunk(of key: [UInt8]) -> Int {
         let low = chunks.partitioningIndex { compareBytes($0[0].key, key) > 0 }

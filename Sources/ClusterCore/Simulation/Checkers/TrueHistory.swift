@@ -112,10 +112,7 @@ public struct TrueHistory: Sendable {
     }
 
     /// When `revision` was made; nil outside the window.
-    public func moment(of revision: Int64) -> Moment? {
-        guard revision > floor, revision <= self.revision else { return nil }
-        return revisions[head + Int(revision - floor) - 1].at
-    }
+    public func moment(of revision: Int64) -> Moment? { self[revision]?.at }
 
     /// The newest revision made before `moment`, at least the floor.
     public func newestRevision(before moment: Moment) -> Int64 {
@@ -158,20 +155,12 @@ public struct TrueHistory: Sendable {
     /// The first revision of the window that put `value`.
     public func revision(ofValue value: [UInt8]) -> Int64? { revisionsOfValue[Key(value)]?.first }
 
-    /// Every revision of the window that put `value`, ascending.
-    public func revisions(ofValue value: [UInt8]) -> [Int64] {
-        guard let use = revisionsOfValue[Key(value)] else { return [] }
-        return [use.first] + use.more
-    }
-
     /// The compact revision as it stood at `moment`.
     public func compactRevision(at moment: Moment) -> Int64 {
         for compaction in compactions.reversed() where compaction.at <= moment { return compaction.revision }
         return -1
     }
 
-    /// The number of keys with a remembered history.
-    public var keyCount: Int { keys.count }
     /// The number of revisions in the window.
     public var windowCount: Int { revisions.count - head }
 }

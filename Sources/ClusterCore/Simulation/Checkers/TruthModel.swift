@@ -34,7 +34,6 @@ public struct TruthModel: Sendable {
     public var revision: Int64 { history.revision }
     public var compactRevision: Int64 { history.compactRevision }
     public var leaseCount: Int { leases.count }
-    public func hasLease(_ id: Int64) -> Bool { leases[id] != nil }
     /// Keys hanging on the lease, ascending; nil when there is no such lease.
     public func keys(ofLease id: Int64) -> [[UInt8]]? { leases[id]?.keys }
     public func ttlSeconds(ofLease id: Int64) -> Int64? { leases[id]?.ttlSeconds }
@@ -46,11 +45,6 @@ public struct TruthModel: Sendable {
 
     /// What a command came to.
     public struct Result: Hashable, Sendable {
-        public var index: UInt64
-        public var term: UInt64
-        /// The member that proposed it and its number there; 0 when the entry is no command.
-        public var proposer: UInt64
-        public var number: UInt64
         /// The store revision behind the command: what its header says.
         public var revision: Int64
         public var effect: Effect
@@ -92,7 +86,7 @@ public struct TruthModel: Sendable {
     public mutating func apply(index: UInt64, term: UInt64, kind: Entry.Kind, payload: [UInt8], at: Moment) -> Result {
         precondition(appliedIndex == 0 || index == appliedIndex + 1, "entry \(index) behind \(appliedIndex)")
         appliedIndex = index
-        var result = Result(index: index, term: term, proposer: 0, number: 0, revision: revision, effect: .none)
+        var result = Result(revision: revision, effect: .none)
         guard kind == .command else { return result }
         payload.withUnsafeBytes { raw in
             var reader = ByteReader(raw)
@@ -101,8 +95,7 @@ public struct TruthModel: Sendable {
                 guard format == 1 || format == 2 else { throw .malformed("command format \(format)") }
                 let code = try reader.readByte()
                 guard let kind = Command.Kind(rawValue: code) else { throw .malformed("command kind \(code)") }
-                result.proposer = try reader.read(UInt64.self)
-                result.number = try reader.read(UInt64.self)
+                _ = try reader.readSlice(16) // the proposer and its number
                 let caller = format == 1 ? .nobody : try TruthModel.caller(&reader)
                 if let error = try accounts.refusal(of: kind, reader, from: caller, keysOfLease: { leases[$0]?.keys ?? [] }) {
                     result.effect = .refused(error)

@@ -114,7 +114,8 @@ final class CrashCluster {
 
     /// The client has the answer: from here on the write must never be lost.
     private func acknowledge(_ answer: [UInt8], of request: Request) {
-        guard case .propose(let kind, let body, _) = request, kind != .compaction, let revision = Self.revision(of: answer) else { return }
+        guard case .propose(let kind, let body, _) = request, kind != .compaction else { return }
+        guard let revision = ReadResponse.put(answer)?.revision else { return }
         guard let index = history.index(ofRevision: revision) else {
             return violated("acknowledged", "an answer names revision \(revision), which no entry makes")
         }
@@ -125,20 +126,6 @@ final class CrashCluster {
             violated("acknowledged", "revision \(revision) was answered for another write")
         }
         acknowledged = max(acknowledged, index)
-    }
-
-    /// The header's revision: field 3 of field 1.
-    private static func revision(of answer: [UInt8]) -> Int64? {
-        answer.withUnsafeBytes { raw in
-            var reader = ByteReader(raw)
-            guard let (field, _) = try? reader.readTag(), field == 1, let header = try? reader.readCountedSlice() else { return nil }
-            var inner = ByteReader(header)
-            while let (field, type) = try? inner.readTag() {
-                if field == 3 { return (try? inner.readVarint()).map { Int64(bitPattern: $0) } }
-                guard (try? inner.skip(type)) != nil else { return nil }
-            }
-            return nil
-        }
     }
 
     // MARK: Running
@@ -174,8 +161,9 @@ final class CrashCluster {
         case .turn(let i): turn(nodes[i])
         case .log(let i): nodes[i].doLogJobs()
         case .store(let i):
-            nodes[i].doStoreJob(setup)
-            for sender in nodes[i].takeRefusedSnapshots() { answerSnapshot(from: sender, to: nodes[i].id, succeeded: false) }
+            nodes[i].doStoreJob()
+            let refused = exchange(&nodes[i].refusedSnapshots, with: [])
+            for sender in refused { answerSnapshot(from: sender, to: nodes[i].id, succeeded: false) }
         }
         for node in nodes { violations.append(contentsOf: node.takeViolations()) }
         return true

@@ -20,11 +20,6 @@ public enum CrashEnumeration {
         public var random: Int
         /// Per call point, how many times the power goes once more, in the middle of the recovery.
         public var recoveryCuts: Int
-        public init(singles: Bool, random: Int, recoveryCuts: Int) {
-            self.singles = singles
-            self.random = random
-            self.recoveryCuts = recoveryCuts
-        }
         public static let reduced = Survivors(singles: false, random: 1, recoveryCuts: 1)
         public static let full = Survivors(singles: true, random: 20, recoveryCuts: 4)
     }
@@ -113,7 +108,7 @@ public enum CrashEnumeration {
         report.failures = trace.cluster.violations.map { Failure(place: end, violation: $0) }
         for call in stride(from: 0, to: trace.operations.count, by: step) where report.failures.count < maxFailures && calls?.contains(call) ?? true {
             let codes = needsSpace(trace.operations[call].operation) ? [MemoryDisk.ioError, MemoryDisk.noSpace] : [MemoryDisk.ioError]
-            for code in codes { FailedCall(workload, call, code).run(into: &report) }
+            for code in codes { FailedCall(workload: workload, call: call, code: code).run(into: &report) }
         }
         return report
     }
@@ -265,29 +260,22 @@ private struct FailedCall {
     let call: Int
     let code: Int32
 
-    init(_ workload: CrashEnumeration.Workload, _ call: Int, _ code: Int32) {
-        self.workload = workload
-        self.call = call
-        self.code = code
-    }
-
     func run(into report: inout CrashEnumeration.Report) {
         report.failedCalls += 1
         let cluster = CrashCluster(workload.setup, seed: 1)
         var place = CrashEnumeration.Place(workload: workload, call: call, operation: "", survivors: .processDeath, isTogether: false, failure: code)
-        let calls = Counter()
+        var calls = 0
         var script = CrashScript(cluster) { [call, code] node in
             node.disk.beforeCall = { [unowned node] operation, path in
-                if calls.value == call {
+                if calls == call {
                     node.disk.faults = [MemoryDisk.Fault(nil, code: code)]
-                    calls.operation = "\(operation) \(path)"
+                    place.operation = "\(operation) \(path)"
                 }
-                calls.value += 1
+                calls += 1
             }
         }
         // A call whose failure does no harm (the removal of a file) lets the script come to its end.
         try? script.perform(workload)
-        place.operation = calls.operation
         for node in cluster.nodes { node.disk.beforeCall = nil }
         func fail(_ violations: [Violation]) { report.failures += violations.map { CrashEnumeration.Failure(place: place, violation: $0) } }
         fail(cluster.violations)
@@ -304,10 +292,5 @@ private struct FailedCall {
             report.boots += examination.boots
             fail(examination.violations)
         }
-    }
-
-    private final class Counter {
-        var value = 0
-        var operation = ""
     }
 }

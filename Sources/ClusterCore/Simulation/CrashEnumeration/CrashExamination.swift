@@ -158,8 +158,7 @@ struct CrashExamination {
     private func difference(_ snapshot: StoreSnapshot, _ revision: Revision, _ expected: [SeenKeyValue], _ reader: any BackendReader) throws -> String? {
         let found = try snapshot.range(RangeRequest(key: [0], rangeEnd: [0], revision: revision), reader: reader).kvs.keyValues
         for (kv, expected) in zip(found, expected) {
-            let seen = SeenKeyValue(key: kv.key, value: kv.value, createRevision: kv.createRevision.rawValue, modRevision: kv.modRevision.rawValue,
-                                    version: kv.version, lease: kv.lease.rawValue)
+            let seen = SeenKeyValue(kv)
             if seen != expected {
                 return "key \(String(decoding: kv.key, as: UTF8.self)) is of revision \(seen.modRevision), not \(expected.modRevision)"
             }

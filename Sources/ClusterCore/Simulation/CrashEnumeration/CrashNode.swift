@@ -178,7 +178,7 @@ final class CrashNode {
     }
 
     /// The store thread's next job.
-    func doStoreJob(_ setup: CrashCluster.Setup) {
+    func doStoreJob() {
         switch storeJobs.removeFirst() {
         case .commit(let commit, let backend):
             do throws(BackendError) {
@@ -230,12 +230,8 @@ final class CrashNode {
     }
 
     /// The sender learns from the closed connection that its snapshot did not arrive.
-    private(set) var refusedSnapshots: [MemberID] = []
+    var refusedSnapshots: [MemberID] = []
     private func abandon(from sender: MemberID) { refusedSnapshots.append(sender) }
-    func takeRefusedSnapshots() -> [MemberID] {
-        defer { refusedSnapshots.removeAll() }
-        return refusedSnapshots
-    }
 
     // MARK: What a running member may never be
 

@@ -31,13 +31,7 @@ extension CrashEnumeration {
             var log = LogOptions(segmentSizeBytes: 8 << 10)
             switch self {
             case .plainWrites, .membershipChange: break
-            case .compaction:
-                options.snapshotCount = 8
-                options.raft.keptEntries = 3
-                options.raft.keptBytesForPeers = 0
-                options.raft.maxStoredBytes = 0
-                log.segmentSizeBytes = 4 << 10
-            case .snapshotInstall:
+            case .compaction, .snapshotInstall:
                 options.snapshotCount = 8
                 options.raft.keptEntries = 3
                 options.raft.keptBytesForPeers = 0
