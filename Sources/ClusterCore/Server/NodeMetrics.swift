@@ -114,7 +114,8 @@ final class HealthCheckCount: Sendable {
 /// A histogram with fixed upper bounds in seconds, as Prometheus exposes them. Lock-free.
 public final class BucketHistogram: Sendable {
     public let bounds: [Double]
-    private let counts: AtomicCounters
+    private final class Count: Sendable { let value = Atomic<UInt64>(0) }
+    private let counts: [Count]
     private let sumNanoseconds = Atomic<UInt64>(0)
 
     public init(exponentialFrom start: Double, factor: Double, count: Int) {
@@ -125,29 +126,19 @@ public final class BucketHistogram: Sendable {
             bound *= factor
         }
         self.bounds = bounds
-        counts = AtomicCounters(count: count + 1)
+        counts = (0...count).map { _ in Count() }
     }
 
     public func record(nanoseconds: Int64) {
         let seconds = Double(nanoseconds) / 1e9
         var bucket = 0
         while bucket < bounds.count, seconds > bounds[bucket] { bucket += 1 }
-        counts.increment(bucket)
+        counts[bucket].value.add(1, ordering: .relaxed)
         sumNanoseconds.add(UInt64(max(0, nanoseconds)), ordering: .relaxed)
     }
 
     /// Counts per bucket (the last one is beyond all bounds), not cumulative, and the sum in seconds.
     public func read() -> (counts: [UInt64], sumSeconds: Double) {
-        (counts.read(), Double(sumNanoseconds.load(ordering: .relaxed)) / 1e9)
+        (counts.map { $0.value.load(ordering: .relaxed) }, Double(sumNanoseconds.load(ordering: .relaxed)) / 1e9)
     }
-}
-
-/// A fixed number of counters that any thread may increment.
-public final class AtomicCounters: Sendable {
-    private final class Cell: Sendable { let value = Atomic<UInt64>(0) }
-    private let cells: [Cell]
-    public init(count: Int) { cells = (0..<count).map { _ in Cell() } }
-    @inline(__always)
-    public func increment(_ index: Int, by n: UInt64 = 1) { cells[index].value.add(n, ordering: .relaxed) }
-    public func read() -> [UInt64] { cells.map { $0.value.load(ordering: .relaxed) } }
 }

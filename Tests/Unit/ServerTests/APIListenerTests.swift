@@ -15,12 +15,21 @@ import Testing
 @Suite(.needs) struct APIListenerTests {
     @Test func aTakenPortIsReportedAsSuch() async throws {
         try await TestBed.run { bed in
+            // Both claims succeed, because neither listens yet.
+            let first = try ClaimedPort(ChosenPorts.any, sharesPort: false)
+            let second = try ClaimedPort(first.url, sharesPort: false)
+            let rival = try await first.listen(ServerBootstrap(group: bed.group), backlog: 1)
             do {
-                _ = try await ClientListener.start(port: bed.member, group: bed.group, host: "127.0.0.1", tcpPort: bed.port, logger: Logger(label: "test"))
+                let budget = MemoryBudget(bounds: ClientBounds(), maxRequestBytes: 1 << 20)
+                _ = try await ClientListener.start(
+                    at: second, port: bed.member, group: bed.group, tls: nil, bounds: ClientBounds(), budget: budget,
+                    auth: AuthDesk(), surface: .all, access: HTTPAccess(), counting: [], clients: nil,
+                    logger: Logger(label: "test"))
                 Issue.record("bound twice")
-            } catch let error as IOError {
-                #expect(error.errnoCode == EADDRINUSE)
+            } catch NodeError.portInUse(let address) {
+                #expect(address == first.url.authority)
             }
+            try await rival.close().get()
             // The loops of the failed attempt are gone again.
             #expect(try await eventually { try await bed.member.attached == 1 })
         }

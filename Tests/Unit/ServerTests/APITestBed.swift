@@ -54,3 +54,27 @@ func numberRequest(_ numbers: Int64...) -> [UInt8] {
     for (at, number) in numbers.enumerated() { writer.writeField(UInt32(at + 1), number) }
     return writer.bytes
 }
+
+extension ClientListener {
+    /// Claims a TCP port and serves there, as a node does.
+    static func start(
+        port: any ReplicaPort, group: any EventLoopGroup, host: String, tcpPort: Int, tls: TLSPort? = nil,
+        bounds: ClientBounds = ClientBounds(), surface: ClientSurface = .all, access: HTTPAccess = HTTPAccess(),
+        counting: [ClientListener] = [], logger: Logger
+    ) async throws -> ClientListener {
+        let claimed = try ClaimedPort(NodeURL(host: host, port: tcpPort), sharesPort: false)
+        let budget = MemoryBudget(bounds: bounds, maxRequestBytes: port.identity.options.maxRequestBytes)
+        return try await start(
+            at: claimed, port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: AuthDesk(),
+            surface: surface, access: access, counting: counting, clients: nil, logger: logger)
+    }
+}
+
+extension PeerTransport {
+    /// Listens on a free port of 127.0.0.1, and returns it.
+    func listenOnFreePort(tls: TLSPort? = nil) async throws -> Int {
+        let claimed = try ClaimedPort(ChosenPorts.any, sharesPort: false)
+        try await listen(at: claimed, tls: tls)
+        return claimed.url.port
+    }
+}

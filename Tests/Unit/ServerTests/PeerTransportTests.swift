@@ -58,7 +58,7 @@ import Testing
                                       intake: { _, _ in preconditionFailure("no snapshots here") }, post: { new in events.withLockedValue { $0 += new } })
             transport.firstFrameTimeout = firstFrameTimeout
             transport.dialBackTimeout = dialBackTimeout
-            ownPort = try await transport.listen(host: "127.0.0.1", port: 0).get().localAddress!.port!
+            ownPort = try await transport.listenOnFreePort()
             try await listen()
             let address = PeerAddress(id: peer, host: "127.0.0.1", port: peerPort)
             let transport = self.transport

@@ -338,7 +338,7 @@ import Testing
             let group = MultiThreadedEventLoopGroup.singleton
             let transport = PeerTransport(identity: identity, loop: group.next(), links: OpenLinks(), generator: SeededGenerator(seed: 1), metrics: NodeMetrics(),
                                           logger: log.logger, intake: { _, _ in preconditionFailure("no snapshots here") }, post: { _ in })
-            let port = try await transport.listen(host: "127.0.0.1", port: 0, tls: TLSPort(material: material)).get().localAddress!.port!
+            let port = try await transport.listenOnFreePort(tls: TLSPort(material: material))
             var failure: (any Error)?
             do { try await body(port, authority, options, log, directory) } catch { failure = error }
             try await transport.loop.flatSubmit { transport.close(abruptly: true) }.get()

@@ -60,7 +60,7 @@ final class ClientChannel: @unchecked Sendable {
         if abruptly {
             // No lingering: what was not sent is thrown away and the peer gets a reset.
             // On its own loop, so the option is set when this returns.
-            (channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0)).whenFailure { _ in }
+            resetOnClose(channel)
             return closeTransport(channel).whenFailure { _ in }
         }
         channel.close(promise: nil)

@@ -27,46 +27,15 @@ public final class ClientListener: Sendable {
     /// The bound TCP port, also when 0 was asked for.
     public let boundPort: Int
 
-    /// Binds and serves. Connections are spread over the loops of `group`.
-    /// - Parameter tls: nil: plaintext.
-    /// - Parameter sharesPort: other sockets that allow it too may listen there.
-    /// - Parameter surface: what it serves.
-    /// - Parameter access: who may use the HTTP endpoints.
-    /// - Parameter counting: the listeners whose calls its metrics count besides its own.
-    /// - Throws: NIO's `IOError` when the port cannot be bound (`EADDRINUSE`: somebody else has it).
-    public static func start(port: any ReplicaPort, group: any EventLoopGroup, host: String, tcpPort: Int, tls: TLSPort? = nil, sharesPort: Bool = false,
-                             bounds: ClientBounds = ClientBounds(), auth: AuthDesk = AuthDesk(), surface: ClientSurface = .all, access: HTTPAccess = HTTPAccess(),
-                             counting: [ClientListener] = [], logger: Logger) async throws -> ClientListener {
-        let budget = MemoryBudget(bounds: bounds, maxRequestBytes: port.identity.options.maxRequestBytes)
-        return try await start(port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: auth,
-                               surface: surface, access: access, counting: counting, logger: logger) { bootstrap in
-            // Go's listeners take IPv4 for "localhost", and so does everything that is told to connect there.
-            try await bootstrap.noticingLostHosts()
-                .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-                .serverChannelOption(.socketOption(.so_reuseport), value: sharesPort ? 1 : 0)
-                .bind(host: host == "localhost" ? "127.0.0.1" : host, port: tcpPort).get()
-        }
-    }
+    private static let backlog: Int32 = 1_024
 
-    /// Serves at an address that the node has taken already.
+    /// Serves at an address that the node has taken already. Connections are spread over the loops of `group`.
+    /// - Parameter tls: nil: plaintext.
+    /// - Parameter counting: the listeners whose calls its metrics count besides its own.
     static func start(at claimed: ClaimedPort, port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?,
                       bounds: ClientBounds, budget: MemoryBudget, auth: AuthDesk,
                       surface: ClientSurface, access: HTTPAccess, counting: [ClientListener],
                       clients: ClientMonitor?, logger: Logger) async throws -> ClientListener {
-        try await start(port: port, group: group, tls: tls, bounds: bounds, budget: budget, auth: auth,
-                        surface: surface, access: access, counting: counting, clients: clients,
-                        logger: logger) { bootstrap in
-            try await claimed.listen(claimed.url.isSocketFile ? bootstrap : bootstrap.noticingLostHosts(), backlog: backlog)
-        }
-    }
-
-    private static let backlog: Int32 = 1_024
-
-    private static func start(port: any ReplicaPort, group: any EventLoopGroup, tls: TLSPort?, bounds: ClientBounds,
-                              budget: MemoryBudget, auth: AuthDesk,
-                              surface: ClientSurface, access: HTTPAccess, counting: [ClientListener],
-                              clients: ClientMonitor? = nil, logger: Logger,
-                              bind: (ServerBootstrap) async throws -> any Channel) async throws -> ClientListener {
         var eventLoops: [any EventLoop] = []
         for eventLoop in group.makeIterator() { eventLoops.append(eventLoop) }
         let numbers = LoopNumbers.take(eventLoops.count, of: port)
@@ -104,7 +73,8 @@ public final class ClientListener: Sendable {
                 return loops[index].adopt(channel, through: acceptors?[index], rejections: rejections)
             }
         do {
-            let server = try await bind(bootstrap)
+            let listening = claimed.url.isSocketFile ? bootstrap : bootstrap.noticingLostHosts()
+            let server = try await claimed.listen(listening, backlog: backlog)
             return ClientListener(server: server, loops: loops, numbers: numbers)
         } catch {
             for loop in loops { try? await loop.eventLoop.submit { loop.retire() }.get() }

@@ -21,9 +21,6 @@ extension GRPCConnection {
 
 extension LockElectionCall {
     convenience init(_ method: MethodID, _ raw: UnsafeRawBufferPointer, maxTxnOps: Int) throws(CallFault) {
-        func decoded<T>(_ body: () throws(DecodingFault) -> T) throws(CallFault) -> T {
-            do throws(DecodingFault) { return try body() } catch { throw .undecodable(error) }
-        }
         func proof(_ given: Bool, _ leader: PBLeaderKey) throws(CallFault) -> LeaderKey {
             guard given else { throw .service(.missingLeaderKey) }
             return LeaderKey(key: [UInt8](leader.key), revision: Revision(leader.rev), lease: LeaseID(leader.lease))

@@ -269,14 +269,10 @@ extension GRPCConnection {
             let service = try decoded { () throws(DecodingFault) in try decodeHealthService(raw) }
             try requireLeader(head)
             guard service.isEmpty else { throw .service(ServiceError(.notFound, "unknown service")) }
-            answer(stream, method) { $0.health(.serving) }
+            answer(stream, method) { ResponseMessage.health(.serving, into: &$0) }
         case .healthList:
             try requireLeader(head)
-            answer(stream, method) { _ in
-                var writer = ByteWriter()
-                ResponseMessage.healthList(.serving, into: &writer)
-                return writer.bytes
-            }
+            answer(stream, method) { ResponseMessage.healthList(.serving, into: &$0) }
         case .healthWatch:
             let service = try decoded { () throws(DecodingFault) in try decodeHealthService(raw) }
             try requireLeader(head)
@@ -330,9 +326,11 @@ extension GRPCConnection {
     }
 
     /// Answers from what this loop knows.
-    private func answer(_ stream: StreamID, _ method: MethodID, _ body: (LocalAnswer) -> [UInt8]) {
+    private func answer(_ stream: StreamID, _ method: MethodID, _ write: (inout ByteWriter) -> Void) {
         loop.refreshStatus(always: true)
-        respond(stream, body(LocalAnswer(header: loop.header())))
+        var writer = ByteWriter(capacity: 64)
+        write(&writer)
+        respond(stream, writer.bytes)
         loop.counters.send(method)
         loop.counters.handle(method, .ok, after: 0)
     }
@@ -363,11 +361,6 @@ extension GRPCConnection {
         guard let timeout = head.timeout else { return .distantFuture }
         // Beyond some centuries the sum would overflow.
         return timeout.nanoseconds > 1 << 60 ? .distantFuture : loop.time + .nanoseconds(timeout.nanoseconds)
-    }
-
-    @inline(__always)
-    func decoded<T>(_ body: () throws(DecodingFault) -> T) throws(CallFault) -> T {
-        do throws(DecodingFault) { return try body() } catch { throw .undecodable(error) }
     }
 
     @inline(__always)
@@ -424,19 +417,6 @@ enum CallFault: Error {
     }
 }
 
-/// Answers that need nothing but a header.
-private struct LocalAnswer {
-    let header: ResponseHeader
-
-    func health(_ status: HealthStatus) -> [UInt8] { encoded { ResponseMessage.health(status, into: &$0) } }
-
-    private func encoded(_ body: (inout ByteWriter) -> Void) -> [UInt8] {
-        var writer = ByteWriter(capacity: 64)
-        body(&writer)
-        return writer.bytes
-    }
-}
-
 extension RequestHead {
     /// Go's client tries another member only after the code that a learner of its own release returns: UNAVAILABLE
     /// until 3.5, FAILED_PRECONDITION from 3.6 on. (§1.3)
@@ -448,4 +428,9 @@ extension RequestHead {
         if !numbers.lexicographicallyPrecedes([3, 6]) { error.code = .failedPrecondition }
         return error
     }
+}
+
+@inline(__always)
+func decoded<T>(_ body: () throws(DecodingFault) -> T) throws(CallFault) -> T {
+    do throws(DecodingFault) { return try body() } catch { throw .undecodable(error) }
 }

@@ -69,8 +69,7 @@ struct HTTPTarget {
         let plain = Set("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.~$&+,/:;=@".utf8)
         return path.utf8.map { byte in
             if plain.contains(byte) { return String(Unicode.Scalar(byte)) }
-            let hex = String(byte, radix: 16, uppercase: true)
-            return "%" + (hex.count < 2 ? "0" + hex : hex)
+            return "%" + Hexadecimal.text([byte]).uppercased()
         }.joined()
     }
 

@@ -51,7 +51,6 @@ func decodeHealthService(_ raw: UnsafeRawBufferPointer) throws(DecodingFault) ->
 
 enum HealthStatus: UInt64 {
     case serving = 1
-    case notServing = 2
     case serviceUnknown = 3
 }
 

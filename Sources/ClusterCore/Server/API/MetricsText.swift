@@ -24,9 +24,9 @@ struct MetricsText {
 
     private mutating func memory(_ budget: MemoryBudget) {
         gauge("quarterdeck_memory_budget_bytes", "The memory that the node's queues and buffers may take.",
-              signed: Int64(budget.totalBytes))
+              Int64(budget.totalBytes))
         let used = MemoryBudget.Use.allCases.map { max(0, budget.used($0)) }
-        gauge("quarterdeck_memory_budget_used_bytes", "The memory that they take.", signed: Int64(used.reduce(0, +)))
+        gauge("quarterdeck_memory_budget_used_bytes", "The memory that they take.", Int64(used.reduce(0, +)))
         out.describe("quarterdeck_memory_part_used_bytes", "The same for each use.", .gauge)
         for (use, bytes) in zip(MemoryBudget.Use.allCases, used) {
             out.line("quarterdeck_memory_part_used_bytes", "use=\"\(use.name)\"", "\(bytes)")
@@ -51,12 +51,12 @@ struct MetricsText {
         gauge("etcd_server_proposals_applied_total", "The index of the last applied log entry.", status.applied.rawValue)
         gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit.", UInt64(max(0, count.proposalsPending)))
         counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.", count.proposalsFailed)
-        gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", signed: identity.options.effectiveQuotaBytes)
-        gauge("etcd_mvcc_db_total_size_in_bytes", "Total size of the underlying database physically allocated in bytes.", signed: status.size.allocatedBytes)
-        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Total size of the underlying database logically in use in bytes.", signed: status.size.usedBytes)
-        gauge("etcd_debugging_auth_revision", "The current revision of auth store.", signed: Int64(clamping: status.authRevision))
-        gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", signed: status.revision.rawValue)
-        gauge("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", signed: status.compactRevision)
+        gauge("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", identity.options.effectiveQuotaBytes)
+        gauge("etcd_mvcc_db_total_size_in_bytes", "Total size of the underlying database physically allocated in bytes.", status.size.allocatedBytes)
+        gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Total size of the underlying database logically in use in bytes.", status.size.usedBytes)
+        gauge("etcd_debugging_auth_revision", "The current revision of auth store.", Int64(clamping: status.authRevision))
+        gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", status.revision.rawValue)
+        gauge("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", status.compactRevision)
         counter("etcd_debugging_lease_granted_total", "The total number of granted leases.", count.leasesGranted)
         counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases.", count.leasesRevoked)
         counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.", count.leasesRenewed)
@@ -122,7 +122,7 @@ struct MetricsText {
         histogram("etcd_mvcc_hash_duration_seconds", "The latency distribution of storage hash operation.", metrics.hash)
         histogram("etcd_mvcc_hash_rev_duration_seconds", "The latency distribution of storage hash by revision operation.", metrics.hashByRevision)
         gauge("etcd_debugging_mvcc_db_compaction_last", "The unix time of the last db compaction. Resets to 0 on start.",
-              signed: metrics.lastCompactionSeconds.load(ordering: .relaxed))
+              metrics.lastCompactionSeconds.load(ordering: .relaxed))
         gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", metrics.walWriteBytes.load(ordering: .relaxed))
         counter("etcd_network_client_grpc_received_bytes_total", "The total number of bytes received from grpc clients.",
                 metrics.clientReceivedBytes.load(ordering: .relaxed))
@@ -292,11 +292,7 @@ struct MetricsText {
 
     // MARK: Lines
 
-    private mutating func gauge(_ name: String, _ help: String, _ value: UInt64) {
-        out.describe(name, help, .gauge)
-        out.line(name, "", "\(value)")
-    }
-    private mutating func gauge(_ name: String, _ help: String, signed value: Int64) {
+    private mutating func gauge(_ name: String, _ help: String, _ value: some BinaryInteger) {
         out.describe(name, help, .gauge)
         out.line(name, "", "\(value)")
     }

@@ -1,4 +1,5 @@
 import Base
+import DequeModule
 
 /// What a faulty link holds back, in the order in which it was sent. A value without a clock: times are nanoseconds of any one clock.
 ///
@@ -16,16 +17,15 @@ struct DelayLine<Item> {
         var sentAt: Int64
         var due: Int64
     }
-    private var held: [Held] = []
-    private var first = 0
+    private var held = Deque<Held>()
     private(set) var heldBytes = 0
     /// When the line has sent everything it took.
     private var freeAt = Int64.min
     private var lastDue = Int64.min
     private var treatment = LinkTreatment()
 
-    var isEmpty: Bool { first == held.count }
-    var nextDue: Int64? { isEmpty ? nil : held[first].due }
+    var isEmpty: Bool { held.isEmpty }
+    var nextDue: Int64? { held.first?.due }
 
     /// False: the queue was full.
     mutating func put(_ item: Item, bytes: Int, at now: Int64, using generator: inout SeededGenerator) -> Bool {
@@ -38,20 +38,13 @@ struct DelayLine<Item> {
 
     /// Takes the next item whose time has come.
     mutating func take(at now: Int64) -> Item? {
-        guard !isEmpty, held[first].due <= now else { return nil }
-        let next = held[first]
-        first += 1
+        guard let next = held.first, next.due <= now else { return nil }
         heldBytes -= next.bytes
-        if isEmpty { removeAll() } else if first > 1024, first > held.count / 2 {
-            held.removeFirst(first)
-            first = 0
-        }
-        return next.item
+        return held.removeFirst().item
     }
 
     mutating func removeAll() {
         held.removeAll()
-        first = 0
         heldBytes = 0
     }
 
@@ -63,7 +56,7 @@ struct DelayLine<Item> {
         if new.isCut { removeAll() }
         freeAt = .min
         lastDue = .min
-        for index in first..<held.count {
+        for index in held.indices {
             held[index].due = dueTime(held[index].bytes, sentAt: held[index].sentAt, notBefore: now, using: &generator)
         }
     }

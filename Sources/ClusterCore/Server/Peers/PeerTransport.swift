@@ -96,22 +96,6 @@ final class PeerTransport: @unchecked Sendable {
         }
     }
 
-    /// Starts listening. Connections that arrive before `start` wait.
-    /// - Parameters:
-    ///   - tls: nil: plaintext.
-    ///   - sharesPort: other sockets that allow it too may listen there.
-    func listen(host: String, port: Int, tls: TLSPort? = nil, sharesPort: Bool = false) -> EventLoopFuture<any Channel> {
-        listening(tls)
-            .noticingLostHosts()
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .serverChannelOption(.socketOption(.so_reuseport), value: sharesPort ? 1 : 0)
-            .bind(host: host, port: port)
-            .map { channel in
-                self.listeners.append(channel)
-                return channel
-            }
-    }
-
     /// At an address that the node has taken already.
     func listen(at claimed: ClaimedPort, tls: TLSPort?) async throws {
         let bootstrap = claimed.url.isSocketFile ? listening(tls) : listening(tls).noticingLostHosts()

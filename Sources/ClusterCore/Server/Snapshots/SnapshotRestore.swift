@@ -110,7 +110,7 @@ public struct SnapshotRestore: Sendable {
         let reader = try BoltReader(file)
         // Room for what a large file becomes, and for the quota that its server will have at the least.
         let mapSize = LMDBBackend.mapSizeBytes(quotaBytes: Int(clamping: max(file.size * 2, 2 << 30)))
-        let stores = StoreDirectory.lmdb(in: work, disk: disk, mapSizeBytes: mapSize, wrapBackend: { $0 })
+        let stores = StoreDirectory.lmdb(in: work, disk: disk, mapSizeBytes: mapSize)
         var outcome = Outcome(member: own, cluster: cluster, revision: 0, entries: 0, unknownBuckets: [])
         // The first entries of the log would be the members' own, one each, in term 1: all members of the cluster stand behind them. (etcd)
         let position = LogPosition(index: LogIndex(UInt64(members.count)), term: Term(1))

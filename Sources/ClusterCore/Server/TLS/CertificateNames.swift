@@ -10,13 +10,9 @@ struct CertificateNames: Hashable, Sendable {
     var dnsNames: [String] = []
     /// 4 or 16 bytes each.
     var addresses: [[UInt8]] = []
+}
 
-    init(commonName: String = "", dnsNames: [String] = [], addresses: [[UInt8]] = []) {
-        self.commonName = commonName
-        self.dnsNames = dnsNames
-        self.addresses = addresses
-    }
-
+extension CertificateNames {
     /// - Throws: when it is no certificate after all, or its extensions are none.
     init(_ certificate: X509Certificate) throws {
         commonName = certificate.commonName

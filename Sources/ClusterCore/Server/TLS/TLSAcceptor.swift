@@ -204,7 +204,7 @@ private final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler
             let names = try context.pipeline.syncOperations.peerCertificate().map { try CertificateNames($0) }
             check(names, context)
         } catch {
-            refuse("its certificate cannot be read: \(error)", context)
+            gate.reject("its certificate cannot be read: \(error)", isSilent: false)
         }
     }
 
@@ -219,7 +219,7 @@ private final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler
         NIOSingletons.posixBlockingThreadPool.runIfActive(eventLoop: context.eventLoop) { names.mismatch(withAddress: address) }.whenComplete { result in
             let (handshake, context) = this.value
             guard context.channel.isActive else { return }
-            if case .success(let reason?) = result { return handshake.refuse(reason, context) }
+            if case .success(let reason?) = result { return handshake.gate.reject(reason, isSilent: false) }
             try? context.channel.syncOptions?.setOption(.autoRead, value: true)
             handshake.letIn(names, context)
         }
@@ -237,8 +237,6 @@ private final class TLSHandshake: ChannelInboundHandler, RemovableChannelHandler
         if !bytes.isEmpty { context.fireChannelReadComplete() }
         context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
-
-    private func refuse(_ reason: String, _ context: ChannelHandlerContext) { gate.reject(reason, isSilent: false) }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         // At most what the socket had when reading was turned off.

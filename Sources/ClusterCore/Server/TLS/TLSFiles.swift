@@ -85,22 +85,12 @@ struct TLSFiles: Sendable {
 
     /// - Parameter flag: the flag that named the file.
     static func read(_ path: String, _ flag: String) throws(NodeError) -> [UInt8] {
-        guard let file = fopen(path, "rb") else {
-            throw .configuration("\(flag) \(path): \(String(cString: strerror(errno)).lowercased())")
+        let bytes: [UInt8]
+        do { bytes = try FileReader.bytes(at: path, limit: maxFileBytes + 1) } catch {
+            throw .configuration("\(flag) \(path): \(error)")
         }
-        defer { fclose(file) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 64 << 10)
-        while true {
-            let count = fread(&chunk, 1, chunk.count, file)
-            if count == 0 { break }
-            bytes += chunk.prefix(count)
-            guard bytes.count <= TLSFiles.maxFileBytes else {
-                throw .configuration("\(flag) \(path): larger than \(TLSFiles.maxFileBytes >> 20) MiB")
-            }
-        }
-        guard ferror(file) == 0 else {
-            throw .configuration("\(flag) \(path): \(String(cString: strerror(errno)).lowercased())")
+        guard bytes.count <= maxFileBytes else {
+            throw .configuration("\(flag) \(path): larger than \(maxFileBytes >> 20) MiB")
         }
         return bytes
     }
