@@ -1,7 +1,8 @@
 import Foundation
+import QuarterdeckTestNeeds
 import Testing
 
-@Suite struct DeliveryTests {
+@Suite(.needs) struct DeliveryTests {
     /// `DELIVERY_SEEDS=1-10000` runs other seeds.
     private static let chosenSeeds: String? = ProcessInfo.processInfo.environment["DELIVERY_SEEDS"]
 
