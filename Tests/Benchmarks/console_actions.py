@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 KEY_TABLE = Path(__file__).resolve().parents[2] / "docs/reference/key-bindings.md"
-NAMED_KEYS = {"Enter": "\r", "space": " ", "S-Down": "\x1b[1;2B", "S-Up": "\x1b[1;2A", "F5": "\x1b[15~"}
+NAMED_KEYS = {"Enter": "\r", "space": " ", "F5": "\x1b[15~"}
 # An early revision at which all keys of /data/ exist.
 PAST = "1000"
 COMPACTED = 500
@@ -104,7 +104,12 @@ FURTHER_ACTIONS = [
 
 
 def menu_actions(view: str) -> list[Action]:
-    section = KEY_TABLE.read_text().split(f"\n## {view}\n")[1].split("\n## ")[0]
+    page = KEY_TABLE.read_text()
+    section = page.split(f"\n## {view}\n")[1].split("\n## ")[0]
+    shared = section.partition("(#shared-keys):")[2]
+    for row in page.partition("\n## Shared keys\n")[2].splitlines():
+        if row.startswith("| `") and row.split()[1] in shared:
+            section += f"\n{row}"
     actions = []
     for key, panel, name in re.findall(r"^\| `(.+?)`.*? \| .*?(?:\(in (.+?)\))? \| .* \| `(.+)` \|$", section, re.M):
         # Capital letters change the cluster, except for these two.

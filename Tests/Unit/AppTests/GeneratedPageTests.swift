@@ -20,11 +20,18 @@ import Testing
         for title in Catalogue.entries.map({ title(of: $0.context) }) where !titles.contains(title) {
             titles.append(title)
         }
+        let rows = Catalogue.entries.map { row(of: $0) }
+        var shared: [[String]] = []
+        for row in rows where !shared.contains(row) && rows.count(where: { $0 == row }) > 2 { shared.append(row) }
+        let columns = ["key", "action", "effect", "name"]
         let blocks = titles.flatMap { name -> [String] in
-            let entries = Catalogue.entries.filter { title(of: $0.context) == name }
-            return ["## \(name)", table(["key", "action", "effect", "name"], entries.map { row(of: $0) })]
+            let all = Catalogue.entries.filter { title(of: $0.context) == name }.map { row(of: $0) }
+            let own = all.filter { !shared.contains($0) }
+            let keys = all.filter(shared.contains).map { $0[0] }
+            return ["## \(name)"] + (own.isEmpty ? [] : [table(columns, own)])
+                + (keys.isEmpty ? [] : ["[Shared keys](#shared-keys): \(keys.joined(separator: ", "))."])
         }
-        try compare("key-bindings.md", with: blocks)
+        try compare("key-bindings.md", with: blocks + ["## Shared keys", table(columns, shared)])
     }
 
     @Test func theFlagsAreThoseOfTheHelp() throws {
