@@ -59,15 +59,20 @@ extension Integration.AdministrationTests {
             console.type("T")
             try await console.wait(for: "RENEWS 1", "from here")
 
-            // A key more.
+            // A key more. Tab enters the lease that is selected in Leases.
+            console.type("2:go free\n")
+            try await console.wait("the value") { console.model.screens[KeysScreen.self].value.current?.path == Key("free") }
             console.type("L")
-            console.type("free\n")
-            try await console.wait(for: "only the lease changes")
-            console.type("y")
-            await console.idle()
+            console.press(KeyPress(.tab), KeyPress(.enter))
+            try await console.wait(for: "attach ok")
             #expect(console.model.overlay == nil)
             #expect(try await client.get("free")?.lease == short)
             #expect(try await client.get("free")?.valueText == "x", "its value stays")
+            console.type("7")
+            try await console.wait("the lease, ready for keys") {
+                let state = console.model.screens[LeasesScreen.self]
+                return state.selected == short && state.leases.obstacle(at: Clock.now()) == nil
+            }
 
             // Revoked, by the end of its id.
             let name = String(short.rawValue, radix: 16)

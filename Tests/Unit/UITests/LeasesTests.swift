@@ -282,11 +282,14 @@ import Testing
         #expect(!session.screen.contains("RENEWS"))
     }
 
-    @Test func aKeyGetsALeaseFromBothViews() {
+    @Test func aKeyGetsTheSelectedLeaseOrANewOne() {
         var session = Self.play(.few)
         let lease = session.model.leases.selected!
-        session.press(KeyPress("L"))
-        session.type("/app/web/cfg/motd\ny")
+        session.type("2")
+        session.wait()
+        session.type(":go /app/web/cfg/motd\n")
+        session.wait(400)
+        session.press(KeyPress("L"), KeyPress(.tab), KeyPress(.enter))
         #expect(session.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == lease)
         session.type("Uy")
         #expect(session.cluster.entry(Key("/app/web/cfg/motd"))?.summary.lease == 0)

@@ -258,13 +258,6 @@ import Testing
         #expect(JSONPath.of(line: line, in: text) == path.replacingOccurrences(".b c", "[\"b c\"]"))
     }
 
-    /// However a person laid it out, and while it is being written.
-    @Test(arguments: [("\"b\"", ".a.b"), ("7", ".a.b[1]"), ("x", ".c"), ("{", "."), ("  \"c\"", ".c")]) func aPlaceInJSONHasAPath(place: String, path: String) throws {
-        let text = #"{"a": {"b": [1, 7]},   "c": "x"#
-        let offset = text.utf8.distance(from: text.startIndex, to: try #require(text.ranges(of: place).first).lowerBound)
-        #expect(JSONPath.of(offset: offset, in: Array(text.utf8)) == path)
-    }
-
     @Test func whatIsCopiedIsChosen() {
         var session = SessionTests.at("/app/web/cfg/limits")
         session.press(KeyPress("c"))

@@ -34,13 +34,6 @@ import Testing
         #expect(leases == [leases[0], leases[0], leases[0], 0])
     }
 
-    @Test func shiftWithAnArrowMarksARange() {
-        var link = SlowLink(showing: names)
-        link.enter(":go /app/v1/a.tmp\n")
-        link.act(.key(KeyPress(.down, .shift)))
-        #expect(link.keys.marks == names.prefix(2).map { Key($0) })
-    }
-
     @Test(arguments: ["job-*", "job-"]) func markAllTakesMoreThanTheListShows(filter: String) {
         var link = SlowLink(showing: (1_000..<2_500).map { "/q/job-\($0)" } + ["/q/x"])
         link.enter("/\(filter)\naD", "1500\n")

@@ -132,7 +132,7 @@ import Testing
         session.type("2")
         KeysScreen.act(in: &session.model) { $0.openEditor(EditorState(key: Key("/k"), base: nil, value: value)) }
         let isJSON = value == Array("[1]".utf8)
-        #expect(session.screen.contains("F2 format") == isJSON && session.screen.contains("F3 path") == isJSON)
+        #expect(session.screen.contains("F2 format") == isJSON)
         session.press(.function(2))
         #expect(session.screen.contains("only for JSON") != isJSON, "\(session.screen)")
     }

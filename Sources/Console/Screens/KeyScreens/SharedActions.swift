@@ -20,16 +20,6 @@ extension Screen {
             in: context, menu: menu, changes: .cluster, obstacle: \.redoObstacle)
     }
 
-    static func watchAction(
-        _ verb: some ActionVerb, alias: String? = nil, in context: Context, rank: Int, menu: Int,
-        obstacle: @escaping Check
-    ) -> CatalogueEntry {
-        action(
-            verb, "watch-key", alias: alias, "Watch key", "Stream the changes of the selected key or directory.",
-            phrases: "follow key, monitor key, tail key", keys: ["w"], in: context, hint: "watch", rank: rank,
-            menu: menu, obstacle: obstacle)
-    }
-
     package static func copyCommandAction(
         _ verb: some ActionVerb, alias: String? = nil, in context: Context, hint: String? = nil, rank: Int, menu: Int,
         obstacle: @escaping Check

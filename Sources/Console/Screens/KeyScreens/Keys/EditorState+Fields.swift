@@ -12,7 +12,7 @@ extension EditorState {
             || ValueCheck.expectsJSON(text.utf8, replacing: base?.value)
     }
 
-    /// Why the actions for JSON cannot work. It reads only the start of the text, so it is cheap enough for each frame.
+    /// Why the text cannot be formatted. It reads only the start of the text, so it is cheap enough for each frame.
     var jsonObstacle: Obstacle? {
         if format == .text, ValueDocument.looksLikeJSON(text.utf8), !ValueCheck.beginsWithSection(text.utf8) {
             return nil

@@ -110,11 +110,11 @@ struct KeyEditor: ConsoleUser {
 
     private mutating func performOnWhole(_ verb: EditorVerb) {
         guard let editor else { return }
-        if verb == .format || verb == .copyPath, let obstacle = editor.jsonObstacle { return refuse(obstacle) }
         switch verb {
         case .save: save()
         case .external: openExternal(editor)
         case .format:
+            if let obstacle = editor.jsonObstacle { return refuse(obstacle) }
             let text = editor.text.text
             do throws(JSON.Problem) {
                 var formatted = try JSON.formatted(Array(text.utf8))
@@ -127,11 +127,6 @@ struct KeyEditor: ConsoleUser {
                     "not JSON: \(error.message), line \(text.utf8.prefix(error.offset).count { $0 == 0x0a } + 1)", .warn
                 )
             }
-        case .copyPath:
-            let text = editor.text.utf8
-            guard ValueDocument.looksLikeJSON(text), let path = JSONPath.of(offset: editor.text.cursorOffset, in: text)
-            else { return say("only JSON has paths", .warn) }
-            send(.copy(path))
         case .cancel:
             if editor.hasEdit { overlay = Confirmation(DiscardEdit()) } else { self.editor = nil }
         case .undo, .redo, .find, .clearValue, .keepMine, .keepTheirs: break

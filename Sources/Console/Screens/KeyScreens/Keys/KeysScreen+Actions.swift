@@ -48,8 +48,9 @@ extension KeysScreen {
             KeysVerb.history, "history", "Key history", "List the earlier versions of the selected key.",
             phrases: "versions, older key versions, old values, previous value, key revisions, show history, blame",
             keys: ["t"], in: .keys, hint: "history", rank: 26, menu: 4, obstacle: \.historyObstacle),
-        watchAction(
-            KeysVerb.watch, in: .keys, rank: 21, menu: 5,
+        action(
+            KeysVerb.watch, "watch-key", "Watch key", "Stream the changes of the selected key or directory.",
+            phrases: "follow key, monitor key, tail key", keys: ["w"], in: .keys, hint: "watch", rank: 21, menu: 5,
             obstacle: { $0.obstacle(toSeeing: .watch) ?? $0.rowObstacle }),
         action(
             KeysVerb.valueMode, "value-mode", "Value format", "Show the value as JSON, text, hex or decoded base64.",
@@ -123,12 +124,6 @@ extension KeysScreen {
             states: .toggle(
                 { screen in screen.state.selectedRow.map(screen.state.hasMark) ?? false }, "the row is",
                 on: ("marked", "select key, select multiple keys, multi select"), off: ("not marked", "unmark row"))),
-        action(
-            KeysVerb.markDown, "mark-down", "Mark downwards", "Mark this row and the one below.",
-            keys: [KeyPress(.down, .shift)], in: .tree, menu: 38, group: .mark, obstacle: \.rowObstacle),
-        action(
-            KeysVerb.markUp, "mark-up", "Mark upwards", "Mark this row and the one above.",
-            keys: [KeyPress(.up, .shift)], in: .tree, menu: 39, group: .mark, obstacle: \.rowObstacle),
         action(
             KeysVerb.markAll, "mark-all", "Mark all", "Mark all search results, or all differences.",
             phrases: "select all", keys: ["a"], in: .tree, hint: "mark all", menu: 22, group: .mark,
@@ -238,10 +233,6 @@ extension KeysScreen {
         action(
             EditorVerb.format, "editor-format", "Format JSON", "Indent the JSON in the editor.",
             phrases: "pretty print", keys: [KeyPress(.function(2))], in: .editor, hint: "format", rank: 9, menu: 51,
-            obstacle: { $0.state.editor?.jsonObstacle }),
-        action(
-            EditorVerb.copyPath, "editor-path", "Copy JSON path", "Copy the JSON path at the cursor to the clipboard.",
-            keys: [KeyPress(.function(3))], in: .editor, hint: "path", rank: 10, menu: 53,
             obstacle: { $0.state.editor?.jsonObstacle }),
         action(
             EditorVerb.keepMine, "editor-keep-mine", "Keep my lines", "Resolve this conflict with your lines.",

@@ -18,7 +18,7 @@ extension KeysScreen {
         if let verb = own.verb as? ReadingVerb { return verb == .uncover ? .nothing : .selection }
         return switch own.verb as? KeysVerb {
         case .oldReads, .clearMarks, .undo, .redo, .past, .older, .newer, .deleted, .separator: .nothing
-        case .markUp, .markDown, .openAll, .load: .selection
+        case .openAll, .load: .selection
         case .mark, .markAll, .add, .watch, .rights, .bookmarks, .flatList, .history, .export, .compare: .selection
         default: .content
         }
@@ -42,9 +42,6 @@ extension KeysScreen {
         if state.showsTree, let target = state.reveal { return target }
         return awaitedSelection == nil ? state.selectedRow?.path : nil
     }
-
-    /// The selected key, for a form of another view. nil while the selection may still change.
-    var settledKey: Key? { awaitedSelection == nil ? state.selectedKey : nil }
 
     private var awaitedSelection: String? {
         let write = console.pending.first { $0.request is WriteKeys }
@@ -72,8 +69,6 @@ extension KeysScreen {
 
     /// A gap is one row on the screen, but may stand for any number of rows.
     private func crossesGap(_ verb: Verb) -> Bool {
-        let verb =
-            verb == .own(OwnVerb(KeysVerb.markUp)) ? .up : verb == .own(OwnVerb(KeysVerb.markDown)) ? .down : verb
         var moved = state.cursor
         guard state.showsTree, state.tree.hasGaps, verb != .top, verb != .bottom, moved.move(verb) else { return false }
         let rows = min(state.selection, moved.selection)...max(state.selection, moved.selection)

@@ -153,14 +153,14 @@ enum KeysVerb: ScreenVerb {
         lease, rights
     case past, older, newer, compare, bringBack, copyPart, export, load, duplicate
     case beside, together, bookmarks, foldAll, nextMatch, previousMatch
-    case markUp, markDown, separator, deleted, openAll
+    case separator, deleted, openAll
 
     /// It acts on `KeysState.selected`.
     var takesSelection: Bool { [.delete, .together, .export, .bringBack, .rename, .duplicate, .lease].contains(self) }
 }
 
 enum EditorVerb: ScreenVerb {
-    case save, external, undo, redo, format, copyPath, cancel
+    case save, external, undo, redo, format, cancel
     case find, clearValue, keepMine, keepTheirs
 }
 

@@ -25,14 +25,6 @@ extension KeysScreen {
         state.list.move(by: 1)
     }
 
-    /// Shift with an arrow marks the row that it leaves and the one that it reaches, except open directories.
-    mutating func extendMarks(step: Int) {
-        for move in [step, 0] where state.pendingMarks == nil {
-            if let row = state.selectedRow, !row.isOpen, !row.isGap { mark(row) }
-            state.list.move(by: move)
-        }
-    }
-
     private mutating func mark(_ row: KeyRow) {
         if let key = row.summary { return state.mark([key]) }
         state.pendingMarks = .directory(row.path)

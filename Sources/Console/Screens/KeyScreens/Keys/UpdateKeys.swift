@@ -265,7 +265,6 @@ extension KeysScreen {
         case .undo: undo()
         case .redo: redo()
         case .mark: toggleMark()
-        case .markUp, .markDown: extendMarks(step: verb == .markUp ? -1 : 1)
         case .separator: nextSeparator()
         case .deleted: listDeleted()
         case .older where state.listsDeleted: readOlderDeletions()

@@ -183,25 +183,6 @@ extension LeasesScreen {
     }
 }
 
-/// Asks which key goes with a lease.
-struct KeyForLease: FormContent {
-    var lease: LeaseID
-    let action = "shows the change"
-    var key: FormField
-
-    var title: String { "Attach a key to lease …\(LeaseText.short(lease))" }
-    var fields: [FieldPath] { [\.key] }
-
-    init(_ lease: LeaseID, _ key: Key?) {
-        self.lease = lease
-        self.key = .key("key", key?.bytes ?? [], hint: "it keeps its value, and is deleted when the lease ends", isProposed: true)
-    }
-
-    func submit(in model: inout Model) throws(Refusal) {
-        model.review(KeyWrite(.attach(try key.key(), to: .lease(lease))))
-    }
-}
-
 /// Asks which lease a key goes with.
 struct LeaseForKey: FormContent {
     var key: KeyValue

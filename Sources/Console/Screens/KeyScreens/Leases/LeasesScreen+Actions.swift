@@ -9,9 +9,6 @@ extension LeasesScreen {
         action(
             Verb.open, "lease-key", "Open in Keys", "Show the selected key of the lease in Keys.",
             keys: [KeyPress(.enter)], in: .leaseKeys, hint: "show key", rank: 10, menu: 11),
-        watchAction(
-            LeasesVerb.watch, alias: "watch-lease-key", in: .leaseKeys, rank: 21, menu: 1,
-            obstacle: { $0.state.selectedKey == nil ? "no key is selected" : nil }),
         action(
             LeasesVerb.order, "sort-leases", "Sort leases",
             "Sort by time left, time since the last renewal, or number of keys.", keys: ["s"], in: .leases,
@@ -38,10 +35,6 @@ extension LeasesScreen {
             LeasesVerb.revoke, "revoke-lease", "Revoke lease", "End the selected lease now, and delete its keys.",
             phrases: "delete lease, expire lease now, cancel lease, release lock", keys: ["D", KeyPress(.delete)],
             in: .leases, hint: "revoke", rank: 14, menu: 6, changes: .cluster, obstacle: \.liveLeaseObstacle),
-        action(
-            LeasesVerb.attach, "attach-key", "Attach key to lease", "Make a key expire with the selected lease.",
-            keys: ["L"], in: .leases, hint: "attach key", rank: 19, menu: 9, changes: .cluster,
-            obstacle: \.liveLeaseObstacle),
         undoAction(LeasesVerb.undo, alias: "undo-lease", in: .leases, rank: 20, menu: 2),
         redoAction(LeasesVerb.redo, alias: "redo-lease", in: .leases, menu: 3),
     ]

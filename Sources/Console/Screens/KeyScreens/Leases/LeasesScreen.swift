@@ -42,7 +42,7 @@ package struct LeasesScreen: Screen {
     ]
 
     package func selectionPanel(of verb: Verb) -> Panel? {
-        verb.isOne(of: [LeasesVerb.renew, .keep, .revoke, .attach]) && enlargedPanel == nil ? .leaseList : nil
+        verb.isOne(of: [LeasesVerb.renew, .keep, .revoke]) && enlargedPanel == nil ? .leaseList : nil
     }
 
     package func filterFacts(of panel: Panel) -> Filter.Facts? { .keys }
@@ -51,8 +51,8 @@ package struct LeasesScreen: Screen {
 }
 
 enum LeasesVerb: ScreenVerb {
-    case grant, renew, keep, revoke, attach, undo, redo
-    case order, watch, copy
+    case grant, renew, keep, revoke, undo, redo
+    case order, copy
 }
 
 extension Panel {

@@ -201,22 +201,11 @@ extension LeasesScreen {
             say("sorted by \(state.order.title)", .dim)
         case .undo: undo()
         case .redo: redo()
-        case .watch: if let key = state.selectedKey { open(WatchScreen.self) { $0.openWatch(.key(key), from: nil) } }
-        case .renew, .keep, .revoke, .attach, .copy:
-            guard let lease = state.selected else { return }
-            perform(verb, on: lease)
-        }
-    }
-
-    private mutating func perform(_ verb: LeasesVerb, on lease: LeaseID) {
-        switch verb {
-        case .renew: propose(RenewLease(lease: lease))
-        case .keep: propose(KeepRenewing(lease: lease, isOn: !state.renewing.contains(lease)))
-        case .revoke: askRevoke(lease)
-        case .attach:
-            overlay = Form(KeyForLease(lease, other(KeysScreen.self).settledKey))
-        case .copy: send(.copy(EtcdctlText.timeToLive(lease)))
-        case .grant, .order, .undo, .redo, .watch: break
+        case .renew: if let lease = state.selected { propose(RenewLease(lease: lease)) }
+        case .keep:
+            if let lease = state.selected { propose(KeepRenewing(lease: lease, isOn: !state.renewing.contains(lease))) }
+        case .revoke: if let lease = state.selected { askRevoke(lease) }
+        case .copy: if let lease = state.selected { send(.copy(EtcdctlText.timeToLive(lease))) }
         }
     }
 }
