@@ -1,4 +1,4 @@
-"""The differences that stay, with their reasons. docs/reference/serve.md has the same list."""
+"""The differences that stay, with their reasons. docs/internals/certificates.md lists them."""
 
 import re
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The callers that `serve` admits on purpose although etcd refuses them. docs/reference/serve.md has the same list."""
+"""The callers that `serve` admits on purpose although etcd refuses them. docs/internals/certificates.md lists them."""
 
 import re
 from dataclasses import replace
