@@ -66,11 +66,7 @@ package struct PlainConsole {
 
     /// Prints a line with its time. Any thread may call it.
     package static func say(_ line: String, at moment: Moment, outlivesReader: Bool) {
-        var seconds = time_t(moment.milliseconds / 1_000)
-        var parts = tm()
-        localtime_r(&seconds, &parts)
-        func two(_ n: Int32) -> String { n < 10 ? "0\(n)" : "\(n)" }
-        let text = "\(two(parts.tm_hour)):\(two(parts.tm_min)):\(two(parts.tm_sec)) \(line)"
+        let text = "\(Format.clock(moment, zone: Clock.timeZone)) \(line)"
         // `print` would buffer 4 KB if the output is a pipe.
         guard outlivesReader else { return StandardStream.output.say(text) }
         _ = Descriptor.write(Array((TerminalText.visible(text) + "\n").utf8), to: STDOUT_FILENO)

@@ -55,13 +55,19 @@ struct ValueDecoders: Sendable {
         let file = temporaryFolder() + "/quarterdeck-value-\(UUID().uuidString)"
         do { try PrivateFile.create(file, value) } catch { throw CommandFailure(description: "\(error)") }
         defer { unlink(file) }
-        let output = Output()
+        let output = Mutex((text: [UInt8](), last: String?.none))
+        let add: @Sendable (String) -> Void = { line in
+            output.withLock { output in
+                if !line.allSatisfy(\.isWhitespace) { output.last = line }
+                if output.text.count < limitBytes { output.text += Array(line.utf8) + [0x0a] }
+            }
+        }
         let process: ChildProcess
         do {
             // The shell opens the file, so that the command gets only a descriptor, and cannot write to the file.
             process = try await ChildProcess.start(
                 ["/bin/sh", "-c", "exec /bin/sh -c \"$1\" < \"$2\"", "sh", command, file], environment: ProcessInfo.processInfo.environment, takesInput: false,
-                line: { output.add($0) }, ended: { _, _ in })
+                line: add, ended: { _, _ in })
         } catch { throw CommandFailure(description: "\(error)") }
         // The process leads a session of its own, so that this ends its children, too. A value that is not shown any more needs no text.
         let end = await withTaskCancellationHandler {
@@ -73,22 +79,9 @@ struct ValueDecoders: Sendable {
             kill(-process.pid, SIGKILL)
             throw CommandFailure(description: "no end after \(limitMilliseconds / 1_000) s")
         }
-        let (text, last) = output.taken
+        let (text, last) = output.withLock { $0 }
         guard end.status == 0 else { throw CommandFailure(description: last ?? end.text) }
         return text
-    }
-
-    private final class Output: Sendable {
-        private let state = Mutex((text: [UInt8](), last: String?.none))
-
-        func add(_ line: String) {
-            state.withLock { state in
-                if !line.allSatisfy(\.isWhitespace) { state.last = line }
-                if state.text.count < ValueDecoders.limitBytes { state.text += Array(line.utf8) + [0x0a] }
-            }
-        }
-
-        var taken: (text: [UInt8], last: String?) { state.withLock { $0 } }
     }
 }
 

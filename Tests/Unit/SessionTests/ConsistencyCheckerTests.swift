@@ -186,9 +186,9 @@ import Testing
         let a = put(1, 10)
         put(1, 12)
         for _ in 0..<50 { read(1, a, 10) }
-        #expect(violations.count == 1 && checker.violationCount == 50)
+        #expect(violations.count == 1)
         for key in 100..<200 { read(key, nil, 5) }
-        #expect(violations.count == ConsistencyChecker.violationLimit && checker.violationCount == 150)
+        #expect(violations.count == ConsistencyChecker.violationLimit)
     }
 
     // MARK: Against a model

@@ -153,24 +153,13 @@ final class ClientFeed: Sendable {
     private func ask(_ query: @escaping @Sendable (MemberID) -> LedgerQuery) async
         -> [MemberID: Result<LedgerReport, LedgerReader.Failure>]
     {
-        await withTaskGroup(of: MemberAnswer.self) { group in
-            for (member, endpoint) in members() {
-                group.addTask { [reader] in
-                    do throws(LedgerReader.Failure) {
-                        let report = try await reader.report(at: endpoint, query(member))
-                        return MemberAnswer(member: member, answer: .success(report))
-                    } catch {
-                        return MemberAnswer(member: member, answer: .failure(error))
-                    }
-                }
+        let members = Array(members())
+        let answers = await members.concurrentMap(width: members.count) { [reader] member, endpoint in
+            await Result.awaiting { () throws(LedgerReader.Failure) in
+                try await reader.report(at: endpoint, query(member))
             }
-            return await group.reduce(into: [:]) { $0[$1.member] = $1.answer }
         }
-    }
-
-    private struct MemberAnswer {
-        var member: MemberID
-        var answer: Result<LedgerReport, LedgerReader.Failure>
+        return Dictionary(uniqueKeysWithValues: zip(members.map(\.key), answers))
     }
 
     private func reportLosses(besides answered: Set<String>) {

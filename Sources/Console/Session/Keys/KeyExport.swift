@@ -51,14 +51,9 @@ struct KeyExport: SessionPart {
         var configuration = client.learnedConfiguration
         configuration.maximumAnswerBytes = KeyPages.answerLimitBytes
         let client = try EtcdClient(configuration: configuration)
-        do {
-            let outcome = try await export(client, keys, at: revision, path)
-            await client.close()
-            return outcome
-        } catch {
-            await client.close()
-            throw error
-        }
+        let outcome = await Result.awaiting { try await export(client, keys, at: revision, path) }
+        await client.close()
+        return try outcome.get()
     }
 
     private func export(_ client: EtcdClient, _ keys: KeyChoice, at revision: Revision, _ path: String) async throws

@@ -87,22 +87,15 @@ extension KeyReader {
         let depth = revision.since(oldest)
         guard depth > 0 else { return nil }
         let steps: [Int64] = (0..<62).map { Int64(1) << Int64($0) }.filter { $0 < depth } + [depth]
-        let looks = try await withThrowingTaskGroup(of: (Revision, Bool).self) { group in
-            for step in steps {
-                group.addTask {
-                    // Compacted: the key cannot be read there.
-                    do {
-                        let found = try await self.version(of: key, at: revision - step, isOld: isOld, keysOnly: true)
-                        return (revision - step, found != nil)
-                    } catch let error as EtcdError where error.isService(.compacted) {
-                        return (revision - step, false)
-                    }
-                }
+        let existence: [Bool] = try await steps.concurrentMap(width: steps.count) { step in
+            do {
+                return try await self.version(of: key, at: revision - step, isOld: isOld, keysOnly: true) != nil
+            } catch let error as EtcdError where error.isService(.compacted) {
+                // The key cannot be read there.
+                return false
             }
-            var looks: [(Revision, Bool)] = []
-            for try await look in group { looks.append(look) }
-            return looks
         }
+        let looks = zip(steps.map { revision - $0 }, existence)
         guard var present = looks.filter(\.1).map(\.0).max() else { return nil }
         var absent = looks.filter { !$0.1 && $0.0 > present }.map(\.0).min() ?? revision
         // The deletion is between the two revisions.

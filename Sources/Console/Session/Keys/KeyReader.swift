@@ -34,9 +34,9 @@ final class KeyReader: Sendable {
     func loadValue(_ id: RequestID, _ key: Key, _ point: KeyPoint, isOld: Bool = false) async {
         do {
             let (source, revision) = try await places.source(of: point, own: source)
-            let found = try await source.range(RangeQuery(.single(key), revision: revision, isSerializable: isOld)).kvs.first
+            let query = RangeQuery(.single(key), revision: revision, isSerializable: isOld)
+            let value = try await source.range(query).kvs.first
             try Task.checkCancellation()
-            let value = found
             mailbox.post(.value(id, key: key, value: value, failure: nil))
             if let value { await decode(value) }
         } catch is CancellationError {

@@ -104,7 +104,7 @@ package final class SampleShop: PlaygroundCompanion {
         let text = "the sample shop has not started again: \(error)"
         state.withLock { $0.isWanted = false }
         mailbox.post(.isShopOpen(false))
-        mailbox.publish(.event(.note(text, isBad: true)))
+        mailbox.note(text, isBad: true)
         return text
     }
 
@@ -121,8 +121,7 @@ package final class SampleShop: PlaygroundCompanion {
         try await awaitSwitch()
         defer { state.withLock { $0.isSwitching = false } }
         await close()
-        let result: Result<String, any Error>
-        do { result = .success(try await work()) } catch { result = .failure(error) }
+        let result = await Result.awaiting(work)
         guard state.withLock(\.isWanted) else { return try result.get() }
         do {
             try await Self.seed(client)
@@ -172,7 +171,7 @@ package final class SampleShop: PlaygroundCompanion {
             isReady.open()
             guard state.withLock(\.isOpen) else { return }
             let text = "the shop's \(name) has ended (\(end.text)): stop and start the shop to get it back"
-            mailbox.publish(.event(.note(text, isBad: true)))
+            mailbox.note(text, isBad: true)
         }
         state.withLock { state in
             state.processes.append(process)

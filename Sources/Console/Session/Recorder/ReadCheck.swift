@@ -104,12 +104,12 @@ struct ReadCheck: Sendable {
         await ended.wait(within: .milliseconds(TimedRead.slowMilliseconds))
         while !ended.isOpen, !Task.isCancelled {
             let watch = Stopwatch(pauses)
-            let connection = ConnectionTime()
+            let connection = Mutex<Moment?>(nil)
             // Any answer counts, also an error.
             _ = try? await pages.page(at: endpoint, path: Self.echoPath) {
-                connection.moment.withLock { $0 = Clock.now() }
+                connection.withLock { $0 = Clock.now() }
             }
-            let connected = connection.moment.withLock { $0 }.map { $0.since(watch.start).milliseconds }
+            let connected = connection.withLock { $0 }.map { $0.since(watch.start).milliseconds }
             if connected ?? Clock.now().since(watch.start).milliseconds >= Echo.lossMilliseconds { isReached = false }
             if let took = watch.milliseconds {
                 let isLate = took - (connected ?? 0) >= TimedRead.limitMilliseconds - TimedRead.slowMilliseconds
@@ -125,10 +125,6 @@ struct ReadCheck: Sendable {
 
     private final class Followed: Sendable {
         let members = Mutex<Set<MemberID>>([])
-    }
-
-    private final class ConnectionTime: Sendable {
-        let moment = Mutex<Moment?>(nil)
     }
 
     private struct Stopwatch {

@@ -68,10 +68,7 @@ package final class RecordingFolder: Sendable {
         _ = try newestHeader()
     }
 
-    package static func isFolder(_ path: String) -> Bool {
-        var info = stat()
-        return stat(Paths.expanded(path), &info) == 0 && info.st_mode & S_IFMT == S_IFDIR
-    }
+    package static func isFolder(_ path: String) -> Bool { LogFiles.isFolder(Paths.expanded(path)) }
 
     /// Oldest first. A file that is being compressed is listed once.
     func segments() -> [Segment] {

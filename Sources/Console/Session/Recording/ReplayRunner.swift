@@ -96,11 +96,7 @@ package final class ReplayRunner: CommandRunner {
     // MARK: CommandRunner
 
     package func start() {
-        let isFirst = state.withLock { state in
-            defer { state.hasStarted = true }
-            return !state.hasStarted
-        }
-        guard isFirst else { return }
+        guard !state.withLock({ exchange(&$0.hasStarted, with: true) }) else { return }
         state.withLock { state in
             mailbox.post(.playback(Playback(events: [], restart: state.header)))
             ReplayRunner.setClock(&state, state.header.start)

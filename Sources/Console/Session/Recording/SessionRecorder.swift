@@ -154,7 +154,7 @@ final class SessionRecorder: Sendable {
             output.path = full
             output.written = 0
             do throws(FileFailure) {
-                try append((try? output.encoder.encode(header)) ?? Data())
+                try append([UInt8]((try? output.encoder.encode(header)) ?? Data()) + [0x0a])
             } catch {
                 closeFile()
                 return error
@@ -176,10 +176,7 @@ final class SessionRecorder: Sendable {
     /// Ends the recording after writing all events so far. Returns its path and size. nil: there was no recording.
     @discardableResult
     func end() -> (path: String, bytes: Int)? {
-        guard state.withLock({ state in
-            defer { state.isRecording = false }
-            return state.isRecording
-        }) else { return nil }
+        guard state.withLock({ exchange(&$0.isRecording, with: false) }) else { return nil }
         let result = queue.sync { () -> (String, Int)? in
             flush()
             guard output.file >= 0 else { return nil }
@@ -194,21 +191,13 @@ final class SessionRecorder: Sendable {
 
     private func flush() {
         guard output.file >= 0 else { return }
-        let (events, dropped) = state.withLock { state -> ([RecordedEvent], Int) in
-            defer {
-                state.buffer = []
-                state.dropped = 0
-            }
-            return (state.buffer, state.dropped)
-        }
-        var data = Data()
+        let (events, dropped) = state.withLock { (exchange(&$0.buffer, with: []), exchange(&$0.dropped, with: 0)) }
+        var bytes: [UInt8] = []
         for event in events {
-            guard let line = try? output.encoder.encode(event) else { continue }
-            data.append(line)
-            data.append(0x0a)
+            if let line = try? output.encoder.encode(event) { bytes += line + [0x0a] }
         }
         do throws(FileFailure) {
-            if !data.isEmpty { try append(data, isLine: false) }
+            try append(bytes)
         } catch {
             stopBecause("recording ended: \(error)")
             return
@@ -234,16 +223,9 @@ final class SessionRecorder: Sendable {
         output.file = -1
     }
 
-    private func append(_ data: Data, isLine: Bool = true) throws(FileFailure) {
-        var data = data
-        if isLine { data.append(0x0a) }
-        var offset = 0
-        while offset < data.count {
-            let n = data.withUnsafeBytes { write(output.file, $0.baseAddress! + offset, data.count - offset) }
-            if n < 0 && errno == EINTR { continue }
-            guard n > 0 else { throw FileFailure(path: output.path, number: errno) }
-            offset += n
-        }
-        output.written += data.count
+    private func append(_ bytes: [UInt8]) throws(FileFailure) {
+        let number = Descriptor.write(bytes, to: output.file)
+        guard number == 0 else { throw FileFailure(path: output.path, number: number) }
+        output.written += bytes.count
     }
 }

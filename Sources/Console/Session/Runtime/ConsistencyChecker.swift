@@ -88,8 +88,6 @@ struct ConsistencyChecker: Sendable {
     private var byRevision: [Revision: UInt64] = [:]
     private var newestFloor = Floor()
     private(set) var verdict = ConsistencyVerdict()
-    /// Includes violations whose text is not kept.
-    private(set) var violationCount = 0
 
     /// - Parameter prefix: the prefix of the keys' names in messages: key 7 is `prefix` and `7`.
     init(prefix: String) { self.prefix = prefix }
@@ -314,16 +312,12 @@ struct ConsistencyChecker: Sendable {
 
     private mutating func fault(_ key: Int, _ words: String) {
         if keys[key] == nil { keys[key] = KeyState() }
-        guard !keys[key]!.isFaulty else {
-            violationCount += 1
-            return
-        }
+        guard !keys[key]!.isFaulty else { return }
         keys[key]!.isFaulty = true
         violation(key, words)
     }
 
     private mutating func violation(_ key: Int, _ words: String) {
-        violationCount += 1
         if verdict.violations.count < ConsistencyChecker.violationLimit { verdict.violations.append("\(name(key)): \(words)") }
     }
 }

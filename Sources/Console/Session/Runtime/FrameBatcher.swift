@@ -46,10 +46,7 @@ final class FrameBatcher<Item: Sendable>: Sendable {
 
     func flush() {
         order.withLock { _ in
-            let items = state.withLock { state in
-                defer { state = State(lastFlush: Clock.monotonicNanoseconds()) }
-                return state.items
-            }
+            let items = state.withLock { exchange(&$0, with: State(lastFlush: Clock.monotonicNanoseconds())).items }
             if !items.isEmpty { pass(items) }
         }
     }

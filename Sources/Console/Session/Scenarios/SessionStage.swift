@@ -115,10 +115,7 @@ package final class SessionStage: ScenarioStage {
             state.withLock { $0.isLoading = true }
             return
         }
-        guard state.withLock({ state in
-            defer { state.isLoading = false }
-            return state.isLoading
-        }) else { return }
+        guard state.withLock({ exchange(&$0.isLoading, with: false) }) else { return }
         let before = log.facts.endedLoads
         if let reason = session.traffic.loadStopReason { throw NodeHostError("the load has stopped: \(reason)") }
         session.traffic.stopLoad()

@@ -64,11 +64,6 @@ final class EventExaminer: Sendable {
         return events
     }
 
-    private struct Answer {
-        var lease: LeaseID
-        var hasEnded: Bool?
-    }
-
     /// Leaves out the leases that were not asked for, or got no answer.
     private func haveEnded(_ leases: [LeaseID]) async -> [LeaseID: Bool] {
         let asked = state.withLock { state in
@@ -76,14 +71,9 @@ final class EventExaminer: Sendable {
             state.asking.spend(Double(asked.count))
             return asked
         }
-        return await withTaskGroup(of: Answer.self) { group in
-            for lease in asked {
-                group.addTask { [client] in
-                    let info = try? await client.lease(lease, options: CallOptions(timeout: .milliseconds(500)))
-                    return Answer(lease: lease, hasEnded: info.map { $0.remainingSeconds < 0 })
-                }
-            }
-            return await group.reduce(into: [:]) { $0[$1.lease] = $1.hasEnded }
+        let answers: [LeaseInfo?] = await asked.concurrentMap(width: asked.count) { [client] in
+            try? await client.lease($0, options: CallOptions(timeout: .milliseconds(500)))
         }
+        return zip(asked, answers).reduce(into: [:]) { $0[$1.0] = $1.1.map { $0.remainingSeconds < 0 } }
     }
 }

@@ -61,7 +61,7 @@ struct KeyFollowing: SessionPart {
         let access = scope.reported
         let board = Board(streams: ranges.count, mailbox)
         let batcher = FrameBatcher<Item>(in: tasks, post)
-        let meter = Meter()
+        let meter = WatchMeter()
         let watches = ranges.enumerated().map { index, keys in
             LastingWatch(context, range: keys.range, from: revision + 1) { news in
                 guard !Task.isCancelled else { return }
@@ -85,20 +85,8 @@ struct KeyFollowing: SessionPart {
         }
         await withDiscardingTaskGroup { group in
             for watch in watches { group.addTask { await watch.run() } }
-            while (try? await Clock.sleep(for: WatchLag.interval)) != nil {
-                let now = Clock.uptime
-                guard meter.lag.withLock({ $0.tick(at: now) }) else { continue }
-                group.addTask {
-                    let query = RangeQuery(.single(ranges[0].range.start), isSerializable: true, countOnly: true)
-                    let revision = try? await client.range(query).header.revision
-                    meter.lag.withLock { $0.read(revision ?? 0, sentAt: now, at: Clock.uptime) }
-                }
-            }
+            await meter.run(client, reading: ranges[0].range.start, options: CallOptions())
         }
-    }
-
-    private final class Meter: Sendable {
-        let lag = Mutex(WatchLag())
     }
 
     private func items(of events: [WatchEvent]) -> [Item] {

@@ -12,20 +12,16 @@ final class WatchPump: SessionPart {
     /// A read that measures a queue must outlast it.
     private static let queueTimeout = Duration.seconds(600)
 
-    private final class Meter: Sendable {
-        let lag = Mutex(WatchLag())
-    }
-
     let context: SessionContext
     let target: WatchTarget
     private let id: WatchID
     private let watch: LastingWatch
-    private let meter: Meter
+    private let meter: WatchMeter
 
     init(id: WatchID, target: WatchTarget, fromRevision: Revision?, context: SessionContext) {
-        let (mailbox, monitor, meter) = (context.mailbox, context.monitor, Meter())
+        let (mailbox, monitor, meter) = (context.mailbox, context.monitor, WatchMeter())
         (self.id, self.target, self.context, self.meter) = (id, target, context, meter)
-        let (range, filter) = (target.range, target.filter)
+        let (range, filter) = (target.bounds.range, target.filter)
         let batcher = FrameBatcher<ReceivedEvent>(in: context.tasks) { mailbox.post(.watch(id, .events($0))) }
         let examiner = EventExaminer(client: context.client)
         watch = LastingWatch(context, range: range, from: fromRevision, wantsPrevious: true) { news in
@@ -78,36 +74,24 @@ final class WatchPump: SessionPart {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.watch.run() }
             group.addTask { await self.checkForKeys() }
-            while (try? await Clock.sleep(for: WatchLag.interval)) != nil {
-                let now = Clock.uptime
-                if meter.lag.withLock({ $0.tick(at: now) }) { group.addTask { await self.readRevision(sentAt: now) } }
-            }
+            let options = CallOptions(timeout: Self.queueTimeout)
+            await meter.run(client, reading: target.bounds.range.start, options: options)
         }
     }
 
     func memberLost(_ member: MemberID) { watch.memberLost(member, monitor.name(of: member)) }
-
-    private func readRevision(sentAt: Duration) async {
-        let query = RangeQuery(.single(target.range.start), isSerializable: true, countOnly: true)
-        let revision = try? await client.range(query, options: CallOptions(timeout: Self.queueTimeout)).header.revision
-        meter.lag.withLock { $0.read(revision ?? 0, sentAt: sentAt, at: Clock.uptime) }
-    }
 
     /// Reports a prefix or a pattern without keys, which may be mistyped.
     private func checkForKeys() async {
         if case .key = target { return }
         guard target != .prefix(Key([])) else { return }
         let filter = target.filter
-        let query = RangeQuery(target.range, limit: filter.terms.isEmpty ? 1 : Self.nameLimit, keysOnly: true)
+        let query = RangeQuery(target.bounds.range, limit: filter.terms.isEmpty ? 1 : Self.nameLimit, keysOnly: true)
         guard let page = try? await client.range(query), !page.more, !Task.isCancelled,
             !page.kvs.contains(where: { filter.passes(FilterRow(keys: [$0.key])) })
         else { return }
         mailbox.post(.watch(id, .noKeys(revision: page.header.revision)))
     }
-}
-
-extension WatchTarget {
-    fileprivate var range: KeyRange { bounds.range }
 }
 
 extension WatchEvent {
@@ -118,4 +102,24 @@ extension WatchEvent {
 
 extension WatchLag {
     fileprivate var seconds: Int64? { delay.map { $0.components.seconds + 1 } }
+}
+
+/// The `WatchLag` of one watch, and the reads that it needs.
+final class WatchMeter: Sendable {
+    let lag = Mutex(WatchLag())
+
+    /// Returns when the task is cancelled.
+    func run(_ client: EtcdClient, reading key: Key, options: CallOptions) async {
+        await withDiscardingTaskGroup { group in
+            while (try? await Clock.sleep(for: WatchLag.interval)) != nil {
+                let now = Clock.uptime
+                guard lag.withLock({ $0.tick(at: now) }) else { continue }
+                group.addTask {
+                    let query = RangeQuery(.single(key), isSerializable: true, countOnly: true)
+                    let revision = try? await client.range(query, options: options).header.revision
+                    self.lag.withLock { $0.read(revision ?? 0, sentAt: now, at: Clock.uptime) }
+                }
+            }
+        }
+    }
 }
