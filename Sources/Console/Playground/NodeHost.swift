@@ -105,6 +105,8 @@ extension NodeHost {
     package func observeTime(_ handler: @escaping @Sendable (ClusterTime) -> Void) {}
     package func changeTime(_ command: TimeCommand) throws -> String { throw NodeHostError.noSlowMotion }
 
+    func name(of id: MemberID) -> String { nodes.first { $0.id == id }?.name ?? Format.hex(id) }
+
     package var access: PlaygroundAccess {
         let site = (self as? any NodeOwner)?.site
         return PlaygroundAccess(
@@ -145,7 +147,7 @@ package struct NodeHostError: Error, CustomStringConvertible, Sendable {
 }
 
 /// The options of `quarterdeck playground`.
-package struct PlaygroundOptions: Hashable, Sendable {
+package struct PlaygroundOptions: Sendable {
     /// The kind of the nodes.
     package enum Engine: String, CaseIterable, Codable, Hashable, Sendable {
         /// Inside the console's process.
@@ -212,14 +214,10 @@ package struct PlaygroundOptions: Hashable, Sendable {
     /// The data directory has the password as text, so a slower hash would protect nothing.
     static let bcryptCost = 4
 
-    package init(engine: Engine = Engine.embedded, nodeCount: Int = 3, dataDirectory: String? = nil, basePort: Int? = nil, heartbeatMilliseconds: Int = 100, electionMilliseconds: Int = 1000, snapshotCount: Int? = nil, catchUpEntries: Int? = nil) {
+    package init(engine: Engine = .embedded, nodeCount: Int = 3, dataDirectory: String? = nil, basePort: Int? = nil) {
         self.engine = engine
         self.nodeCount = nodeCount
         self.dataDirectory = dataDirectory
         self.basePort = basePort
-        self.heartbeatMilliseconds = heartbeatMilliseconds
-        self.electionMilliseconds = electionMilliseconds
-        self.snapshotCount = snapshotCount
-        self.catchUpEntries = catchUpEntries
     }
 }

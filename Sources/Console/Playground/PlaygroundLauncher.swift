@@ -52,7 +52,7 @@ package enum PlaygroundLauncher {
         case .embedded:
             let cluster = try embedded(options, at: site, logs: funnel)
             return try EmbeddedNodeHost(cluster: cluster, site: site, options: options)
-        case .process: program = ServeProgram(executable: options.executable, options: options, site: site)
+        case .process: program = ServeProgram(options: options, site: site)
         case .etcd: program = try EtcdProgram(etcd!, wrapper: options.executable, options: options, site: site)
         }
         return ProcessNodeHost(program: program, site: site, funnel: funnel)
@@ -127,30 +127,21 @@ package enum PlaygroundLauncher {
 
     private static func newNodes(_ options: PlaygroundOptions, _ claims: PortClaims) throws -> [PlaygroundLayout.Node] {
         let published: [PlaygroundLayout.Node] = try claim(published: options.publishedPorts, claims)
-        var ports: [Int] = []
-        for node in 0..<options.nodeCount {
-            if let port = published.first(where: { $0.number == node + 1 })?.port {
-                ports.append(port)
-                continue
-            }
+        return try (0..<options.nodeCount).map { node in
+            if let place = published.first(where: { $0.number == node + 1 }) { return place }
             if let base = options.basePort {
                 let client = base + 10 * node
                 for port in [client, client + 1] {
                     if let number = LoopbackPort.refusal(of: port) { throw refusal(of: port, number) }
                     claims.claim(port)
                 }
-                ports.append(client)
-                continue
+                return PlaygroundLayout.Node(number: node + 1, port: client)
             }
-            var client = customaryPorts[node]
-            while !claims.claimFree([client, client + 1]) {
-                client += 2
-                guard client < 65_535 else { throw NodeHostError("no free port found above \(customaryPorts[node]): give --base-port") }
+            let candidates = stride(from: customaryPorts[node], to: 65_535, by: 2)
+            guard let client = candidates.first(where: { claims.claimFree([$0, $0 + 1]) }) else {
+                throw NodeHostError("no free port found above \(customaryPorts[node]): give --base-port")
             }
-            ports.append(client)
-        }
-        return ports.enumerated().map { index, port in
-            published.first { $0.number == index + 1 } ?? PlaygroundLayout.Node(number: index + 1, port: port)
+            return PlaygroundLayout.Node(number: node + 1, port: client)
         }
     }
 

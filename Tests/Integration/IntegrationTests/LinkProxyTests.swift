@@ -105,8 +105,8 @@ private final class ProxiedPair {
             LinkProxy.Place(node: 1, port: ports[0], member: InnerAddress(port: ports[1])),
             LinkProxy.Place(node: 2, port: ports[2], member: InnerAddress(port: ports[3])),
         ]
-        proxy = LinkProxy(places, owner: owner)
-        try await proxy.start()
+        proxy = LinkProxy(isPrivate: false, owner: owner)
+        try await proxy.set(places)
     }
 
     func obey(_ faults: Fault...) async { await proxy.obey(FaultPlan(of: faults, nodes: [1, 2])) }

@@ -204,7 +204,8 @@ import Testing
 
     @Test func theReportIsJSONWithTheContractsNames() async throws {
         let report = try await play("  - expect: {running nodes: 5}")
-        let fields = try #require(try JSONSerialization.jsonObject(with: Data(report.json.utf8)) as? [String: Any])
+        let json = try JSONEncoder().encode(report)
+        let fields = try #require(try JSONSerialization.jsonObject(with: json) as? [String: Any])
         #expect(Set(fields.keys).isSuperset(of: ["scenario", "title", "engine", "nodes", "outcome", "seconds", "steps", "elections", "leaderless", "canary", "load", "violations"]))
         #expect(fields["outcome"] as? String == "passed")
     }

@@ -34,7 +34,8 @@ final class PlaygroundSession {
         _ body: (PlaygroundSession) async throws -> Void
     ) async throws {
         let base = try TestPorts.base(nodes)
-        var options = PlaygroundOptions(nodeCount: nodes, basePort: base, electionMilliseconds: electionMilliseconds)
+        var options = PlaygroundOptions(nodeCount: nodes, basePort: base)
+        options.electionMilliseconds = electionMilliseconds
         options.quotaBytes = quotaBytes
         let session = try PlaygroundSession(options)
         do {

@@ -9,14 +9,9 @@ extension ConnectionFlags {
     /// What the command line says, over what the cluster's file does. Variables of etcdctl are for the cluster that they were set for, and say nothing here.
     package func over(_ file: ClusterFile) throws -> ClusterFile {
         var result = file
-        let here = FileManager.default.currentDirectoryPath
-        func path(_ text: String) -> String {
-            let path = Paths.expanded(text)
-            return path.hasPrefix("/") ? path : here + "/" + path
-        }
-        if let cacert { result.certificateAuthority = path(cacert) }
-        if let cert { result.certificate = path(cert) }
-        if let key { result.key = path(key) }
+        if let cacert { result.certificateAuthority = Paths.absolute(cacert) }
+        if let cert { result.certificate = Paths.absolute(cert) }
+        if let key { result.key = Paths.absolute(key) }
         if skipsVerification { result.skipsVerification = true }
         if let dialTimeout { result.dialTimeout = TimeSpan(nanoseconds: dialTimeout.nanoseconds) }
         if let commandTimeout { result.commandTimeout = TimeSpan(nanoseconds: commandTimeout.nanoseconds) }
@@ -37,6 +32,14 @@ extension ConnectionFlags {
         if let password { return password }
         guard let user, let colon = user.firstIndex(of: ":") else { return nil }
         return String(user[user.index(after: colon)...])
+    }
+}
+
+extension Paths {
+    /// Expands `~`, and puts the working directory before a relative path.
+    package static func absolute(_ text: String) -> String {
+        let path = expanded(text)
+        return path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
     }
 }
 

@@ -41,13 +41,7 @@ package final class CommandTask: Sendable {
             outcome.withLock { $0 = result }
             flag.complete()
         }
-        var ending: ProcessSignal?
-        while !flag.isComplete, ending == nil {
-            _ = qd_wait([flag.descriptor, signals.descriptor], 2, -1)
-            let arrived = signals.take()
-            if arrived.contains(.stop) { qd_stop_job() }
-            ending = arrived.first(where: \.asksToEnd)
-        }
+        let ending = signals.wait(for: flag)
         if let ending {
             received.withLock { $0 = ending }
             task.cancel()
@@ -86,6 +80,19 @@ package final class CommandTask: Sendable {
     private func requireNoSignal() throws {
         guard let signal = received.withLock({ $0 }) else { return }
         throw CommandFailure(description: "stopped", status: signal.status)
+    }
+}
+
+extension SignalInbox {
+    /// Blocks until the event happens, or a signal asks this process to end. nil: the event has happened.
+    package func wait(for event: Completion) -> ProcessSignal? {
+        while !event.isComplete {
+            _ = qd_wait([event.descriptor, descriptor], 2, -1)
+            let arrived = take()
+            if arrived.contains(.stop) { qd_stop_job() }
+            if let signal = arrived.first(where: \.asksToEnd) { return signal }
+        }
+        return nil
     }
 }
 

@@ -70,7 +70,7 @@ package struct ConnectionFlags: ParsableArguments {
         if list.isEmpty { list = [value(endpoints, "ENDPOINTS") ?? "127.0.0.1:2379"] }
         list = list.flatMap { ListText.words($0) }
         guard !list.isEmpty else { throw ValidationError("no endpoint given") }
-        list = try list.map { try Self.check($0) }
+        do { list = try list.map(ConnectionOptions.checked) } catch { throw ValidationError("\(error)") }
         var options = ConnectionOptions(endpoints: list)
         options.certificateAuthority = value(cacert, "CACERT")
         options.certificate = value(cert, "CERT")
@@ -93,8 +93,7 @@ package struct ConnectionFlags: ParsableArguments {
             }
         }
         if let user = value(user, "USER") {
-            let given = value(password, "PASSWORD")
-            if let given {
+            if let given = value(password, "PASSWORD") {
                 options.user = user
                 options.password = given
             } else if let colon = user.firstIndex(of: ":") {
@@ -116,15 +115,6 @@ package struct ConnectionFlags: ParsableArguments {
         var name: Substring = (endpoints.first ?? "cluster").withoutScheme
         while name.hasSuffix("/") { name.removeLast() }
         return String(name)
-    }
-
-    /// The endpoint without blanks around it. Throws if it is not a valid endpoint.
-    private static func check(_ endpoint: String) throws -> String {
-        do {
-            return try ConnectionOptions.checked(endpoint: endpoint)
-        } catch {
-            throw ValidationError("\(error)")
-        }
     }
 }
 

@@ -160,15 +160,15 @@ struct AlertsReport {
             let lines = alerts.map {
                 Document.Line(rule: $0.rule.rawValue, severity: $0.severity.rawValue, subject: $0.subject, since: Format.iso($0.since), reason: $0.reason, remedy: $0.remedy)
             }
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
             let document = Document(
                 cluster: cluster.name, status: status, summary: health.sentence, alerts: lines, notes: notes, unknown: unknown,
                 claims: health.claimLines, mayFail: health.mayFail)
-            AlertsReport.say(String(decoding: try encoder.encode(document), as: UTF8.self))
+            try Say.json(document)
         } else {
             if let writes = health.writes, status != "ok" { Say.complain(writes) }
-            for alert in alerts { AlertsReport.say("\(alert.severity.rawValue.padded(8))  \(alert.rule.rawValue)  \(alert.reason) \(alert.remedy)") }
+            for alert in alerts {
+                Say.out("\(alert.severity.rawValue.padded(8))  \(alert.rule.rawValue)  \(alert.reason) \(alert.remedy)")
+            }
             for note in notes { Say.complain("note: \(note)") }
             for reason in unknown { Say.complain("not known: \(reason)") }
             for (label, isOpen) in [("not checked", false), ("left open", true)] where isKnown {
@@ -184,6 +184,4 @@ struct AlertsReport {
         case nil: return
         }
     }
-
-    private static func say(_ line: String) { StandardStream.output.say(line) }
 }

@@ -22,11 +22,11 @@ package struct ClusterImport: Sendable {
         guard let endpoints = value("ENDPOINTS") else {
             throw CommandFailure(description: "ETCDCTL_ENDPOINTS is not set; or give a file, such as /etc/kubernetes/manifests/etcd.yaml")
         }
-        var found = ClusterImport(name: "", file: ClusterFile(endpoints: list(endpoints)))
+        var found = ClusterImport(name: "", file: ClusterFile(endpoints: ListText.words(endpoints)))
         found.name = ClusterBook.name(from: host(of: found.file.endpoints.first ?? ""))
-        found.file.certificateAuthority = value("CACERT").map(absolute)
-        found.file.certificate = value("CERT").map(absolute)
-        found.file.key = value("KEY").map(absolute)
+        found.file.certificateAuthority = value("CACERT").map(Paths.absolute)
+        found.file.certificate = value("CERT").map(Paths.absolute)
+        found.file.key = value("KEY").map(Paths.absolute)
         found.file.skipsVerification = ["1", "t", "true"].contains(value("INSECURE_SKIP_TLS_VERIFY")?.lowercased() ?? "")
         if let user = value("USER") {
             // With a password beside it, the whole is the name.
@@ -65,7 +65,7 @@ package struct ClusterImport: Sendable {
         case "StatefulSet", "EtcdCluster": throw refusal(insideKubernetes)
         case "Config": return try kubeconfig(root!, context, given, refusal)
         case nil where ["listen-client-urls", "advertise-client-urls", "data-dir"].contains { root?[$0] != nil }:
-            let settings = try EtcdSettings(file: text, path: path, directory: absolute(path).parentFolder)
+            let settings = try EtcdSettings(file: text, path: path, directory: Paths.absolute(path).parentFolder)
             return try member(settings, place: { $0 }, exists, refusal)
         default:
             throw refusal(
@@ -149,13 +149,6 @@ package struct ClusterImport: Sendable {
     }
 
     // MARK: Texts
-
-    private static func list(_ text: String) -> [String] { ListText.words(text) }
-
-    private static func absolute(_ path: String) -> String {
-        let path = Paths.expanded(path)
-        return path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
-    }
 
     /// `https://[::1]:6443/x` → `::1`.
     private static func host(of url: String) -> String {

@@ -25,15 +25,13 @@ package struct ClustersCommand: ParsableCommand {
 
     package init() {}
 
-    private static func say(_ line: String) { StandardStream.output.say(line) }
-
     /// Adds it, and says where and what else there is to know.
     private static func add(_ name: String, _ file: ClusterFile, notes: [String] = []) throws {
         let path = try ClusterBook().add(name, file)
-        say("\(name) added: \(Paths.abbreviated(path))")
-        for note in notes { say("  \(note)") }
+        Say.out("\(name) added: \(Paths.abbreviated(path))")
+        for note in notes { Say.out("  \(note)") }
         for path in [file.certificateAuthority, file.certificate, file.key].compactMap(\.self) where access(path, R_OK) != 0 {
-            say("  \(Paths.abbreviated(path)) cannot be read: \(String(cString: strerror(errno)).lowercased())")
+            Say.out("  \(Paths.abbreviated(path)) cannot be read: \(String(cString: strerror(errno)).lowercased())")
         }
     }
 }
@@ -117,11 +115,7 @@ extension ClustersCommand {
                     name: page.name, path: page.path, endpoints: cluster.endpoints, user: cluster.user, mode: cluster.mode.written, production: cluster.isProduction,
                     colour: cluster.colour?.rawValue)
             }
-            if json {
-                let encoder = JSONEncoder()
-                encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-                return ClustersCommand.say(String(decoding: try encoder.encode(lines), as: UTF8.self))
-            }
+            if json { return try Say.json(lines) }
             if lines.isEmpty { return Say.complain("no cluster has a name yet: quarterdeck clusters add NAME HOST:2379, or quarterdeck clusters import --help") }
             let rows =
                 [["NAME", "OPENS", "USER", "ENDPOINTS"]]
@@ -167,7 +161,7 @@ extension ClustersCommand {
         @Argument(help: "Names, as `quarterdeck clusters` lists them.") var name: [String]
 
         func run() throws {
-            for name in name { ClustersCommand.say("\(name) removed: \(Paths.abbreviated(try ClusterBook().remove(name)))") }
+            for name in name { Say.out("\(name) removed: \(Paths.abbreviated(try ClusterBook().remove(name)))") }
         }
     }
 

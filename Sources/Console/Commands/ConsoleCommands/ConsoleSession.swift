@@ -90,11 +90,11 @@ struct ConsoleSession {
     // MARK: Without a screen
 
     /// Waits for the event, or for a signal that asks to end. nil: the event has happened.
-    /// - Parameter keepsNews: the session's posts stay in the mailbox. Otherwise only a recording gets them.
-    func wait(for event: Completion, keepsNews: Bool = false) -> ProcessSignal? {
+    /// Only a recording gets the session's posts meanwhile.
+    func wait(for event: Completion) -> ProcessSignal? {
         while !event.isComplete {
-            _ = qd_wait([signals.descriptor, event.descriptor, mailbox.descriptor], keepsNews ? 2 : 3, -1)
-            if !keepsNews { _ = mailbox.take() }
+            _ = qd_wait([signals.descriptor, event.descriptor, mailbox.descriptor], 3, -1)
+            _ = mailbox.take()
             let arrived = signals.take()
             if let signal = arrived.first(where: \.asksToEnd) { return signal }
             if arrived.contains(.stop) { qd_stop_job() }
@@ -106,7 +106,7 @@ struct ConsoleSession {
     func startAndWait(for start: PlaygroundStart) throws -> RunningPlayground {
         runner.start()
         let isReady = Completion.after { _ = try? await start.ready() }
-        if let signal = wait(for: isReady, keepsNews: true) { try finish(.signal(signal)) }
+        if let signal = signals.wait(for: isReady) { try finish(.signal(signal)) }
         do {
             return try blocking { try await start.ready() }
         } catch {
@@ -131,10 +131,6 @@ struct ConsoleSession {
             runner.abandon()
             ending.abandon()
         }
-        if case .signal(let signal) = end {
-            // What a shell shows for a process that the signal ended.
-            let numbers: [ProcessSignal: Int32] = [.interrupt: 130, .quit: 131, .terminate: 143, .hangUp: 129]
-            throw ExitCode(numbers[signal] ?? 1)
-        }
+        if case .signal(let signal) = end { throw ExitCode(signal.status) }
     }
 }

@@ -26,17 +26,7 @@ package struct LearnCommand: ParsableCommand {
     var check = false
     @Option(help: ArgumentHelp("Begin with this step. (default: where you stopped)", valueName: "n"))
     var step: Int?
-    @Option(
-        name: .customLong("base-port"),
-        help: ArgumentHelp(
-            """
-            Use client ports N, N+10, N+20 ... Each peer port is its client port + 1. (default: 2379, 22379, 32379 \
-            ..., or the next free ones)
-            """,
-            valueName: "n"))
-    var basePort: Int?
-    @Flag(name: .customLong("allow-run"), help: "Allow the file's `run` steps to execute commands.")
-    var mayRunCommands = false
+    @OptionGroup var stage: StageFlags
     @OptionGroup var console: ConsoleFlags
 
     package init() {}
@@ -47,16 +37,16 @@ package struct LearnCommand: ParsableCommand {
         guard !console.isReadOnly else { throw ValidationError("--read-only: a lesson changes its own cluster, and no other") }
         guard console.record == nil else { throw ValidationError("--record: a lesson starts new clusters, and a recording has one. Press r in Elections") }
         guard !console.plain else { throw ValidationError("--plain: a lesson needs the screen; --check LESSON prints one as text") }
-        if let basePort, !(1...65_474).contains(basePort) { throw ValidationError("--base-port \(basePort): the ports of the nodes must lie between 1 and 65535") }
+        if let basePort = stage.basePort, !(1...65_474).contains(basePort) {
+            throw ValidationError("--base-port \(basePort): the ports of the nodes must lie between 1 and 65535")
+        }
     }
 
     package func run() throws {
         if list { return try show() }
         let played: Scenario, page: Int
         do { (played, page) = try Course().lesson(lesson) } catch { throw CommandFailure(description: error.description, status: ScenarioCommand.badFile) }
-        var options = played.playground(engine: .embedded)
-        options.basePort = basePort
-        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands)
+        let options = stage.options(for: played, engine: .embedded)
         if check { return try ScenarioCommand.play(played, options) }
         if let step, !(1...played.pages.count).contains(step) { throw CommandFailure(description: "--step \(step): the lesson has \(played.pages.count) steps", status: EX_USAGE) }
         guard isatty(STDIN_FILENO) != 0, isatty(STDOUT_FILENO) != 0 else {

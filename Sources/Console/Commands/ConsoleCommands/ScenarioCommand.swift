@@ -35,17 +35,7 @@ package struct ScenarioCommand: ParsableCommand {
     var screen = false
     @Option(help: "The engine: embedded (in this process), process (one process for each node), or etcd (from PATH).")
     var engine = PlaygroundOptions.Engine.embedded
-    @Option(
-        name: .customLong("base-port"),
-        help: ArgumentHelp(
-            """
-            Use client ports N, N+10, N+20 ... Each peer port is its client port + 1. (default: 2379, 22379, 32379 \
-            ..., or the next free ones)
-            """,
-            valueName: "n"))
-    var basePort: Int?
-    @Flag(name: .customLong("allow-run"), help: "Allow the file's `run` steps to execute commands.")
-    var mayRunCommands = false
+    @OptionGroup var stage: StageFlags
     @Flag(exclusivity: .chooseLast) var failover: FailoverFlag = .failLikeEtcd
     @OptionGroup var console: ConsoleFlags
     @Argument(parsing: .postTerminator, help: "After --, your program. It runs against the scenario's cluster.")
@@ -66,7 +56,7 @@ package struct ScenarioCommand: ParsableCommand {
 
     package func run() throws {
         let library = ScenarioLibrary()
-        if list { return show(library) }
+        if list { return try show(library) }
         var played: Scenario
         do { played = try library.scenario(scenario!) } catch { throw CommandFailure(description: error.description, status: ScenarioCommand.badFile) }
         if check {
@@ -74,22 +64,16 @@ package struct ScenarioCommand: ParsableCommand {
             return Say.out(lines.filter { !$0.isEmpty }.joined(separator: "\n"))
         }
         if !command.isEmpty { played.add(program: try ForegroundCommand.resolve(afterAssignments: command)) }
-        var options = played.playground(engine: engine)
-        options.basePort = basePort
-        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands || !command.isEmpty)
+        var options = stage.options(for: played, engine: engine)
+        if !command.isEmpty { options.startsPrograms = true }
         options.failsLikeEtcd = failover == .failLikeEtcd
         if screen { return try PlaygroundCommand.open(options, console: console, scenario: played) }
         try ScenarioCommand.play(played, options, json: json, record: console.record)
     }
 
-    private func show(_ library: ScenarioLibrary) {
+    private func show(_ library: ScenarioLibrary) throws {
         let summaries = library.summaries { _ in nil }
-        if json {
-            let encoder = JSONEncoder()
-            encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-            Say.out(String(decoding: (try? encoder.encode(summaries)) ?? Data("[]".utf8), as: UTF8.self))
-            return
-        }
+        if json { return try Say.json(summaries) }
         let width = summaries.map(\.name.count).max() ?? 0
         for summary in summaries {
             Say.out(summary.name + String(repeating: " ", count: width - summary.name.count + 2) + (summary.obstacle ?? summary.title))
@@ -118,13 +102,12 @@ package struct ScenarioCommand: ParsableCommand {
         let stage = try SessionStage(
             session, scenario: scenario.name, isOwner: true, isLesson: scenario.isLesson,
             mayFillQuota: scenario.options.quotaBytes != nil)
-        let isQuiet = json
-        if !isQuiet { ScenarioCommand.say("\(scenario.title)\n\(scenario.nodes) nodes, \(options.engine.rawValue)\n") }
+        if !json { ScenarioCommand.say("\(scenario.title)\n\(scenario.nodes) nodes, \(options.engine.rawValue)\n") }
         let runner = ScenarioRunner(scenario, on: stage, engine: host.engine ?? "embedded") { news in
             // Only the recording listens.
             if case .progress(let progress) = news { mailbox.post(.scenario(progress)) }
             if case .output(let line) = news { StandardStream.error.write(TerminalText.visible("program | \(line)\n")) }
-            if !isQuiet, let line = ScenarioCommand.line(news) { ScenarioCommand.say(line) }
+            if !json, let line = ScenarioCommand.line(news) { ScenarioCommand.say(line) }
         }
         let result = Mutex<ScenarioReport?>(nil)
         let flag = Completion()
@@ -153,7 +136,8 @@ package struct ScenarioCommand: ParsableCommand {
         guard let report = result.withLock({ $0 }) else { throw CommandFailure(description: "\(scenario.name): no result") }
         let harmed = report.programs.filter { $0.outcome >= .delayed }.map { "\($0.after): \($0.text)\n" }
         if !json, !scenario.isLesson, !harmed.isEmpty { ScenarioCommand.say("\n" + harmed.joined()) }
-        ScenarioCommand.say(json ? report.json + "\n" : scenario.isLesson ? "\n\(report.outcome.rawValue): \(scenario.pages.count) steps\n" : "\n\(report.summary)\n")
+        let summary = scenario.isLesson ? "\(report.outcome.rawValue): \(scenario.pages.count) steps" : report.summary
+        if json { try Say.json(report) } else { Say.out("\n" + summary) }
         if report.outcome == .failed { Say.complain("\(scenario.name): \(report.failure ?? "failed")") }
         switch report.outcome {
         case .passed: return
@@ -172,5 +156,24 @@ package struct ScenarioCommand: ParsableCommand {
             guard step.action != "say", !step.detail.isEmpty else { return nil }
             return String(printf: "%7.2fs  ", step.startSeconds) + (step.failed ? "FAILED  " : "") + "\(step.action): \(step.detail)\n"
         }
+    }
+}
+
+/// The flags that `scenario` and `learn` share.
+struct StageFlags: ParsableArguments {
+    @Option(
+        name: .customLong("base-port"),
+        help: ArgumentHelp(
+            "Use client ports N, N+10, N+20 ... Each peer port is its client port + 1. "
+                + "(default: 2379, 22379, 32379 ..., or the next free ones)", valueName: "n"))
+    var basePort: Int?
+    @Flag(name: .customLong("allow-run"), help: "Allow the file's `run` steps to execute commands.")
+    var mayRunCommands = false
+
+    func options(for scenario: Scenario, engine: PlaygroundOptions.Engine) -> PlaygroundOptions {
+        var options = scenario.playground(engine: engine)
+        options.basePort = basePort
+        (options.mayRunCommands, options.startsPrograms) = (mayRunCommands, mayRunCommands)
+        return options
     }
 }

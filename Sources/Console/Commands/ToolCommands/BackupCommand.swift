@@ -79,13 +79,7 @@ extension BackupCommand {
             help: ArgumentHelp(
                 "Serve Prometheus metrics at this address, such as 127.0.0.1:9419.", valueName: "host:port"))
         var metrics: String?
-        @Option(
-            name: .customLong("work-dir"),
-            help: ArgumentHelp(
-                "Temporary directory. It needs room for two snapshots. (default: TMPDIR, or /var/tmp)",
-                valueName: "directory"),
-            completion: .directory)
-        var workDirectory: String?
+        @OptionGroup var scratch: WorkFolderFlag
         @Flag(help: "Log events as JSON lines on standard output.") var json = false
         @OptionGroup var cluster: ClusterFlags
 
@@ -102,7 +96,7 @@ extension BackupCommand {
             options.deltaBytes = deltaBytes
             options.proveEveryMilliseconds = proveEvery.milliseconds
             options.retention = kept.retention
-            options.workFolder = workDirectory
+            options.workFolder = scratch.path
             let (coding, reached) = (try place.coding(), try cluster.reach())
             let work = CommandTask(signals: SignalInbox.install())
             let client = try reached.withoutPrefix.client(), log = BackupCommand.log(json: json)
@@ -135,13 +129,7 @@ extension BackupCommand {
         )
         @OptionGroup var place: BackupPlaceFlags
         @OptionGroup var kept: RetentionFlags
-        @Option(
-            name: .customLong("work-dir"),
-            help: ArgumentHelp(
-                "Temporary directory. It needs room for two snapshots. (default: TMPDIR, or /var/tmp)",
-                valueName: "directory"),
-            completion: .directory)
-        var workDirectory: String?
+        @OptionGroup var scratch: WorkFolderFlag
         @Flag(help: "Print the result as JSON.") var json = false
         @OptionGroup var cluster: ClusterFlags
 
@@ -157,7 +145,7 @@ extension BackupCommand {
         func run() throws {
             var options = BackupOptions()
             options.retention = kept.retention
-            options.workFolder = workDirectory
+            options.workFolder = scratch.path
             let (coding, reached, target) = (try place.coding(), try cluster.reach(), place.target)
             let work = CommandTask(signals: SignalInbox.install())
             let client = try reached.withoutPrefix.checkedClient(work)
@@ -277,13 +265,7 @@ extension BackupCommand {
         )
         @OptionGroup var place: BackupPlaceFlags
         @Flag(help: "Verify all full backups, not only the newest of each timeline.") var all = false
-        @Option(
-            name: .customLong("work-dir"),
-            help: ArgumentHelp(
-                "Temporary directory. It needs room for two snapshots. (default: TMPDIR, or /var/tmp)",
-                valueName: "directory"),
-            completion: .directory)
-        var workDirectory: String?
+        @OptionGroup var scratch: WorkFolderFlag
         @Flag(help: "Print the result as JSON.") var json = false
 
         private struct Line: Encodable {
@@ -294,7 +276,7 @@ extension BackupCommand {
         }
 
         func run() throws {
-            let (target, coding, isAll, parent) = (place.target, try place.coding(), all, workDirectory)
+            let (target, coding, isAll, parent) = (place.target, try place.coding(), all, scratch.path)
             let work = CommandTask(signals: SignalInbox.install())
             let findings = try work.fetch {
                 try await BlockingWork.run { stop in

@@ -90,6 +90,16 @@ struct BackupPlaceFlags: ParsableArguments {
     }
 }
 
+struct WorkFolderFlag: ParsableArguments {
+    @Option(
+        name: .customLong("work-dir"),
+        help: ArgumentHelp(
+            "Temporary directory. It needs room for two snapshots. (default: TMPDIR, or /var/tmp)",
+            valueName: "directory"),
+        completion: .directory)
+    var path: String?
+}
+
 struct RetentionFlags: ParsableArguments {
     @Option(
         help: ArgumentHelp(

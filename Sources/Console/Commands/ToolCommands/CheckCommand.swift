@@ -39,17 +39,16 @@ package struct CheckCommand: ParsableCommand {
                     + "node's. `quarterdeck open \(name)` shows whether its keys are complete, and "
                     + "`quarterdeck snapshot rescue \(name) FILE` saves them", status: 2)
         }
-        let line = ProgressLine()
         let found: MemberInspection
         do throws(DataDirectoryCheck.Refusal) {
+            let line = ProgressLine()
+            defer { line.clear() }
             found = try DataDirectoryCheck.run(directory, logDirectory: walDir.map { URL(fileURLWithPath: $0).standardizedFileURL.path }) { line.show("checking the \($0) \(Int($1 * 100)) %") }
         } catch {
-            line.clear()
             throw CommandFailure(description: error.description, status: 2)
         }
-        line.clear()
         let report = CheckReport(directory: directory, found)
-        Say.out(json ? try report.json() : report.text)
+        if json { try Say.json(report) } else { Say.out(report.text) }
         if !found.isSound { throw ExitCode(1) }
     }
 }
@@ -106,12 +105,6 @@ struct CheckReport: Encodable {
     }
 
     private static func short(_ text: String, in directory: String) -> String { text.replacing(directory + "/", with: "") }
-
-    func json() throws -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: try encoder.encode(self), as: UTF8.self)
-    }
 
     var text: String {
         var lines: [String] = []

@@ -40,14 +40,9 @@ package struct DiscoveryCommand: ParsableCommand {
         let work = CommandTask(signals: SignalInbox.install())
         let client = try cluster.client()
         return try work.run {
-            do {
-                let result = try await body(DiscoveryClient(client), cluster)
-                await client.close()
-                return result
-            } catch {
-                await client.close()
-                throw error
-            }
+            let result = await Result.awaiting { try await body(DiscoveryClient(client), cluster) }
+            await client.close()
+            return try result.get()
         }
     }
 

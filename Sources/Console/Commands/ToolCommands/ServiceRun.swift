@@ -55,23 +55,11 @@ struct ServiceRun {
                 Say.complain("another process runs services of this file: `quarterdeck run status` and the like reach that one")
             } catch { Say.complain("other terminals cannot control these services: \(error)") }
         }
-        let signal = wait(for: isOver)
+        let signal = signals.wait(for: isOver)
         server.withLock { $0 }?.end()
         try end(group, signal)
         let failed = group.conditions.filter { group.failed.contains($0.name) }
         guard failed.isEmpty else { throw CommandFailure(description: failed.map { "\($0.name) failed: \($0.end ?? "")" }.joined(separator: ", ")) }
-    }
-
-    /// - Returns: what asked for the end; nil: nobody did.
-    private func wait(for isOver: Completion) -> ProcessSignal? {
-        while !isOver.isComplete {
-            _ = qd_wait([isOver.descriptor, signals.descriptor], 2, -1)
-            for signal in signals.take() {
-                if signal == .stop { qd_stop_job() }
-                if signal.asksToEnd { return signal }
-            }
-        }
-        return nil
     }
 
     /// Passes the signal on, and waits. A second one kills.

@@ -67,16 +67,15 @@ extension SnapshotCommand {
             let timeout = hasTimeout ? configuration.requestTimeout : nil
             let path = file
             let size = try blocking {
-                do {
-                    let meter = ProgressLine()
-                    defer { meter.clear() }
-                    let size = try await SnapshotSave.run(client, to: path, replaces: true, timeout: timeout) { meter.show(SnapshotProgress(step: "saving", doneBytes: $0, totalBytes: $1)) }
-                    await client.close()
-                    return size
-                } catch {
-                    await client.close()
-                    throw error
+                let meter = ProgressLine()
+                defer { meter.clear() }
+                let size = await Result.awaiting {
+                    try await SnapshotSave.run(client, to: path, replaces: true, timeout: timeout) {
+                        meter.show(SnapshotProgress(step: "saving", doneBytes: $0, totalBytes: $1))
+                    }
                 }
+                await client.close()
+                return try size.get()
             }
             Say.out("Snapshot saved at \(path) (\(DecimalBytes.text(size)))")
         }
@@ -129,12 +128,11 @@ extension SnapshotCommand {
                 let widths = zip(heads, row).map { max($0.count, $1.count) }
                 let rule = "+" + widths.map { String(repeating: "-", count: $0 + 2) }.joined(separator: "+") + "+"
                 func line(_ cells: [String], _ pad: (String, Int) -> String) -> String { "| " + zip(cells, widths).map(pad).joined(separator: " | ") + " |" }
-                func right(_ text: String, _ width: Int) -> String { String(repeating: " ", count: width - text.count) + text }
                 func centre(_ text: String, _ width: Int) -> String {
                     let left = (width - text.count) / 2
                     return String(repeating: " ", count: left) + text + String(repeating: " ", count: width - text.count - left)
                 }
-                return [rule, line(heads, centre), rule, line(row, right), rule].joined(separator: "\n")
+                return [rule, line(heads, centre), rule, line(row) { $0.leftPadded($1) }, rule].joined(separator: "\n")
             }
         }
     }

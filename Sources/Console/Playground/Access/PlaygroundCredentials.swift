@@ -36,7 +36,7 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
         do {
             try Paths.makePrivateDirectory(place)
             if options.usesAuth { password = try Self.password(at: place + "/password", or: options.rootPassword) }
-            if options.rootPassword != nil { try Self.write("", to: place + "/password-is-given") }
+            if options.rootPassword != nil { try AtomicFile.write("".utf8, to: place + "/password-is-given") }
             isPasswordGiven = access(place + "/password-is-given", F_OK) == 0
             guard options.usesTLS else { return }
             folder = place
@@ -87,12 +87,8 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
     private static func password(at path: String, or given: String?) throws -> String {
         if let kept = try keptPassword(at: path) { return kept }
         let password = given ?? secret()
-        try write(password + "\n", to: path)
+        try AtomicFile.write("\(password)\n".utf8, to: path)
         return password
-    }
-
-    private static func write(_ text: String, to path: String) throws {
-        try AtomicFile.write(text.utf8, to: path)
     }
 
     private static func hasCertificates(in folder: String, for names: [X509Certificate.AlternativeName]) -> Bool {
@@ -143,7 +139,7 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
     private static func makeCertificates(in folder: String, for names: [X509Certificate.AlternativeName]) throws {
         unlink(folder + "/client.key")
         let issuer = try CertificateIssuer(name: authorityName)
-        try write(issuer.certificate.pem(), to: folder + "/ca.crt")
+        try AtomicFile.write(issuer.certificate.pem().utf8, to: folder + "/ca.crt")
         let server = try issuer.issue(to: .init(commonName: "localhost"), usages: ["serverAuth"], names: names)
         try server.write(to: folder + "/server")
         try issuer.issue(to: .init(commonName: "client"), usages: ["clientAuth"]).write(to: folder + "/client")
@@ -154,7 +150,8 @@ package struct PlaygroundCredentials: Hashable, Codable, Sendable {
     private static func writeBundle(in folder: String, with project: ProjectCertificates) throws {
         let others: [X509Certificate] = project.authorities + (project.port.identity?.chain ?? [])
         let own: String = try TextFile.read(folder + "/ca.crt") ?? ""
-        try write(([own] + others.map { try $0.pem() }).joined(separator: "\n"), to: folder.joined(path: bundleName))
+        let bundle: String = ([own] + (try others.map { try $0.pem() })).joined(separator: "\n")
+        try AtomicFile.write(bundle.utf8, to: folder.joined(path: bundleName))
     }
 
     /// nil: no TLS.

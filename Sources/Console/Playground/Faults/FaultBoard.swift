@@ -414,7 +414,7 @@ package actor FaultBoard: FaultControl {
     }
 
     private nonisolated func isDead(_ node: MemberID) -> Bool { dead.withLock { $0.contains(node) } }
-    private func name(_ node: MemberID) -> String { host.nodes.first { $0.id == node }?.name ?? Format.hex(node) }
+    private func name(_ node: MemberID) -> String { host.name(of: node) }
     private func line(_ fault: Fault) -> String { FaultText.line(fault, name) }
 
     private func check(_ fault: Fault) throws {

@@ -72,13 +72,11 @@ package struct FaultInterface: Sendable {
         }
     }
 
-    private func name(_ id: MemberID) -> String { host.nodes.first { $0.id == id }?.name ?? Format.hex(id) }
-
     private func status() async -> PlaygroundStatus {
         let views = await survey.freshViews()
         let faults = await board.active
         return PlaygroundStatus(
-            leader: views.agreedLeader.map { name($0.id) },
+            leader: views.agreedLeader.map { host.name(of: $0.id) },
             nodes: host.nodes.compactMap { node in
                 guard let view = views.first(where: { $0.id == node.id }) else { return nil }
                 let endpoint = host.credentials.url(of: node, in: network, isBare: true)
@@ -86,7 +84,7 @@ package struct FaultInterface: Sendable {
             },
             faults: faults.map {
                 let remark = board.remark(on: $0.fault)
-                return .init(number: $0.id, text: FaultText.line($0.fault, name) + remark, matches: remark.isEmpty)
+                return .init(number: $0.id, text: FaultText.line($0.fault, host.name) + remark, matches: remark.isEmpty)
             })
     }
 

@@ -96,15 +96,7 @@ package struct PlaygroundData: Sendable {
     /// Runs `work` for all items, several at a time.
     func forEach<Item: Sendable>(_ items: [Item], _ work: @escaping @Sendable (Item) async throws -> Void) async throws
     {
-        try await withThrowingDiscardingTaskGroup { group in
-            for first in 0..<min(items.count, Self.parallelCalls) {
-                group.addTask {
-                    for index in stride(from: first, to: items.count, by: Self.parallelCalls) {
-                        try await work(items[index])
-                    }
-                }
-            }
-        }
+        _ = try await items.concurrentMap(width: Self.parallelCalls, work)
     }
 
     // MARK: History

@@ -240,8 +240,3 @@ package final class PlaygroundDirectory: Sendable {
         return target
     }
 }
-
-extension PlaygroundDirectory: Hashable {
-    package static func == (left: PlaygroundDirectory, right: PlaygroundDirectory) -> Bool { left === right }
-    package func hash(into hasher: inout Hasher) { hasher.combine(ObjectIdentifier(self)) }
-}

@@ -57,9 +57,9 @@ final class LessonProcesses: Sendable {
 
     /// Runs a command to its end.
     func run(_ command: Command) async throws -> Result {
-        let lines = Lines()
+        let lines = Mutex<[String]>([])
         let process = try await start(command) { line in
-            lines.all.withLock { if $0.count < Self.lineLimit { $0.append(line) } }
+            lines.withLock { if $0.count < Self.lineLimit { $0.append(line) } }
         }
         let end = await withTaskCancellationHandler {
             await process.ended(withinMilliseconds: Self.limitMilliseconds)
@@ -69,10 +69,8 @@ final class LessonProcesses: Sendable {
         process.signal(command.killSignal)
         try Task.checkCancellation()
         guard let end else { throw NodeHostError("the command did not end within \(Self.limitMilliseconds / 1_000) s: give it a name with background") }
-        return Result(lines: lines.all.withLock(\.self), hasFailed: end.status != 0)
+        return Result(lines: lines.withLock(\.self), hasFailed: end.status != 0)
     }
-
-    private final class Lines: Sendable { let all = Mutex<[String]>([]) }
 
     func start(_ command: Command, as name: String, line: @escaping @Sendable (String) -> Void) async throws
         -> ChildProcess
@@ -139,11 +137,13 @@ final class LessonProcesses: Sendable {
         let tls = spare.hasTLS ? ["--auto-tls"] : []
         show((["quarterdeck serve --data-dir spare"] + tls + ["…"]).joined(separator: " "))
         let addresses = ["--listen-client-urls", url, "--advertise-client-urls", url, "--listen-peer-urls", peer, "--log-level", "error"]
-        let lines = Lines()
+        let lines = Mutex<[String]>([])
         let serve = Command(["serve"] + member + addresses + tls)
-        let process = try await start(serve, as: Self.spareName) { line in lines.all.withLock { $0 = [line] } }
+        let process = try await start(serve, as: Self.spareName) { line in lines.withLock { $0 = [line] } }
         while !LoopbackPort.isListening(port) {
-            guard await process.ended(withinMilliseconds: 10) == nil else { throw NodeHostError("the spare node did not start: \(lines.all.withLock(\.last) ?? "")") }
+            guard await process.ended(withinMilliseconds: 10) == nil else {
+                throw NodeHostError("the spare node did not start: \(lines.withLock(\.last) ?? "")")
+            }
             try Task.checkCancellation()
         }
         state.withLock { $0.spareURL = url }

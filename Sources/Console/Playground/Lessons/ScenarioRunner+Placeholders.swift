@@ -26,10 +26,7 @@ extension ScenarioRunner {
         return OwnExecutable.calledAs + " ctl --endpoints=\(endpoint)"
     }
 
-    private func listed(_ nodes: [MemberID]) -> String {
-        let names = nodes.map(name).sorted()
-        return names.count > 1 ? names.dropLast().joined(separator: ", ") + " and " + names[names.count - 1] : names.joined()
-    }
+    private func listed(_ nodes: [MemberID]) -> String { Format.list(nodes.map(name).sorted()) }
 
     private func value(of placeholder: Placeholder) async throws -> String {
         switch placeholder {

@@ -60,14 +60,6 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
         return configuration
     }
 
-    var nodes: [HostedNode] { site.nodes }
-    var dataDirectory: String { site.dataDirectory }
-    var isTemporary: Bool { site.discardsData }
-    var directory: PlaygroundDirectory? { site.keeper }
-    var credentials: PlaygroundCredentials { site.credentials }
-    var logins: LoginGate? { site.logins }
-    var electionTimeout: Duration { site.electionTimeout }
-
     func observe(_ handler: @escaping @Sendable (NodeEvent) -> Void) { self.handler.withLockedValue { $0 = handler } }
 
     func start() async throws {
@@ -130,10 +122,8 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
 
     // MARK: Faults
 
-    private func name(_ id: MemberID) -> String { nodes.first { $0.id == id }?.name ?? Format.hex(id) }
-
     private func running(_ id: MemberID) throws -> Node {
-        guard let node = cluster.node(id) else { throw NodeHostError("\(name(id)) does not run: R starts it") }
+        guard let node = cluster.node(id) else { throw NodeHostError("\(name(of: id)) does not run: R starts it") }
         return node
     }
 
@@ -168,7 +158,7 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
             for node in nodes where node.id == id { try await site.openPorts(of: node) }
         } catch {
             set(id, .dead(reason: "\(error)"))
-            throw NodeHostError("\(name(id)): \(error)")
+            throw NodeHostError("\(name(of: id)): \(error)")
         }
         hasStarted(id)
     }
@@ -241,14 +231,14 @@ final class EmbeddedNodeHost: NodeOwner, @unchecked Sendable {
     private func fireTimer(of id: MemberID) throws -> String {
         let raft = try running(id).status?.raft
         if lives.withLockedValue({ $0[id]?.process }) == .paused {
-            throw NodeHostError("\(name(id)) is paused, and so is its timer: resume it first")
+            throw NodeHostError("\(name(of: id)) is paused, and so is its timer: resume it first")
         }
         guard let raft, raft.electionDeadline != .distantFuture else {
             let reason = raft?.role == .leader ? "leads" : "does not vote"
-            throw NodeHostError("\(name(id)) \(reason), so it has no election timer: choose a follower")
+            throw NodeHostError("\(name(of: id)) \(reason), so it has no election timer: choose a follower")
         }
         cluster.fireTimer(of: id)
-        return "\(name(id))'s election timer has run out"
+        return "\(name(of: id))'s election timer has run out"
     }
 
     // MARK: The end

@@ -30,7 +30,7 @@ struct EtcdProgram: NodeProgram {
         self.wrapper = wrapper
         flags = try options.nodeFlags.translated(for: Release(etcd.version))
         self.site = site
-        proxy = LinkProxy([], isPrivate: site.sockets != nil) { [processes] from, to in
+        proxy = LinkProxy(isPrivate: site.sockets != nil) { [processes] from, to in
             SocketOwner.find(from, to, among: processes.pids.withLock { $0 })
         }
     }
@@ -100,7 +100,11 @@ struct EtcdBinary: Hashable, Sendable {
             throw NodeHostError("--engine etcd: there is no etcd in PATH; install it (apt install etcd-server, brew install etcd, or a release from "
                 + "github.com/etcd-io/etcd/releases) or name its directory in QUARTERDECK_ETCD_DIR")
         }
-        let output = try output(of: [path, "--version"])
+        let output: String
+        do {
+            let printed = try Subprocess([path, "--version"]).collect(limitBytes: 64 << 10).output
+            output = String(decoding: printed, as: UTF8.self)
+        } catch { throw NodeHostError("\(error)") }
         guard !output.lowercased().contains("quarterdeck") else {
             throw NodeHostError(
                 "--engine etcd: \(path) is Quarterdeck: name the directory of a real etcd in QUARTERDECK_ETCD_DIR")
@@ -109,11 +113,5 @@ struct EtcdBinary: Hashable, Sendable {
             throw NodeHostError("--engine etcd: \(path) does not print its version: \(output.prefix(200).split(separator: "\n").first ?? "no output")")
         }
         return EtcdBinary(path: path, version: line.dropFirst("etcd Version:".count).trimmedOfBlanks)
-    }
-
-    private static func output(of command: [String]) throws -> String {
-        do {
-            return String(decoding: try Subprocess(command).collect(limitBytes: 64 << 10).output, as: UTF8.self)
-        } catch { throw NodeHostError("\(error)") }
     }
 }

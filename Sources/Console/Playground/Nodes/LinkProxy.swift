@@ -27,7 +27,7 @@ final class LinkProxy: @unchecked Sendable {
     /// etcd's requests never have a longer head.
     fileprivate static let headLimitBytes = 16 << 10
 
-    private var places: [Place]
+    private var places: [Place] = []
     private let isPrivate: Bool
     private let owner: @Sendable (_ from: Int, _ to: Int) -> MemberID?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -39,18 +39,11 @@ final class LinkProxy: @unchecked Sendable {
 
     /// - Parameter owner: returns the member whose process has the connection between these ports. nil: unknown, and no fault acts on it.
     /// - Parameter isPrivate: only processes of this user may connect.
-    init(
-        _ places: [Place], isPrivate: Bool = false,
-        owner: @escaping @Sendable (_ from: Int, _ to: Int) -> MemberID? = { _, _ in nil }
-    ) {
+    init(isPrivate: Bool, owner: @escaping @Sendable (_ from: Int, _ to: Int) -> MemberID?) {
         self.isPrivate = isPrivate
-        self.places = places
         self.owner = owner
         loop = group.next()
     }
-
-    /// - Throws: `NodeHostError` with one line.
-    func start() async throws { try await set(loop.submit { self.places }.get()) }
 
     /// - Throws: `NodeHostError` with one line.
     func set(_ places: [Place]) async throws {

@@ -40,10 +40,8 @@ package final class LogFunnel: Sendable {
     private static let queue = DispatchQueue(label: "logs")
 
     private func flush() {
-        let (lines, dropped) = state.withLock { state in
-            defer { state = State() }
-            return (state.lines, state.dropped)
-        }
+        let taken = state.withLock { exchange(&$0, with: State()) }
+        let (lines, dropped) = (taken.lines, taken.dropped)
         guard dropped > 0 else { return deliver(lines) }
         deliver(lines + [LogLine(at: Clock.now(), node: 0, level: .warning, part: "console", text: "\(dropped) log lines dropped: too many at once")])
     }

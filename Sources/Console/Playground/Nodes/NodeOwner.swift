@@ -10,6 +10,16 @@ protocol NodeOwner: NodeHost {
     func place(_ nodes: [HostedNode]) async throws
 }
 
+extension NodeOwner {
+    var nodes: [HostedNode] { site.nodes }
+    var dataDirectory: String { site.dataDirectory }
+    var isTemporary: Bool { site.discardsData }
+    var directory: PlaygroundDirectory? { site.keeper }
+    var credentials: PlaygroundCredentials { site.credentials }
+    var logins: LoginGate? { site.logins }
+    var electionTimeout: Duration { site.electionTimeout }
+}
+
 /// Changes the nodes of a playground. The caller changes the members of the cluster.
 package struct PlaygroundGrowth: Sendable {
     private let host: any NodeOwner

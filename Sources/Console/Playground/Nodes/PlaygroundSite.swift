@@ -180,12 +180,16 @@ struct PlaygroundSite: Sendable {
     }
 
     private static func run(_ command: [String]) async throws {
-        let last = LastLine()
+        let last = Mutex<String?>(nil)
         let environment = ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("ETCD") }
+        let take: @Sendable (String) -> Void = { text in
+            if !text.trimmedOfBlanks.isEmpty { last.withLock { $0 = String(text.trimmingPrefix("quarterdeck: ")) } }
+        }
         let process = try await ChildProcess.start(
-            command, environment: environment, takesInput: false, line: last.take, ended: { _, _ in })
+            command, environment: environment, takesInput: false, line: take, ended: { _, _ in })
         let end = await withTaskCancellationHandler(operation: process.ended) { process.signal(SIGKILL) }
-        guard end.status == 0 else { throw NodeHostError("the snapshot was not restored: \(last.text ?? end.text)") }
+        let reason = last.withLock { $0 } ?? end.text
+        guard end.status == 0 else { throw NodeHostError("the snapshot was not restored: \(reason)") }
     }
 
     /// Gives the ports back, and removes temporary data.
@@ -195,14 +199,5 @@ struct PlaygroundSite: Sendable {
         for mark in marks { mark.release() }
         keeper?.release()
         if discardsData { try? FileManager.default.removeItem(atPath: dataDirectory) }
-    }
-}
-
-private final class LastLine: Sendable {
-    private let line = Mutex<String?>(nil)
-
-    var text: String? { line.withLock(\.self) }
-    @Sendable func take(_ text: String) {
-        if !text.trimmedOfBlanks.isEmpty { line.withLock { $0 = String(text.trimmingPrefix("quarterdeck: ")) } }
     }
 }

@@ -66,13 +66,6 @@ final class ProcessNodeHost: NodeOwner {
         lives = Mutex(Dictionary(uniqueKeysWithValues: nodes.map { ($0.id, Life()) }))
     }
 
-    var nodes: [HostedNode] { site.nodes }
-    var dataDirectory: String { site.dataDirectory }
-    var isTemporary: Bool { site.discardsData }
-    var directory: PlaygroundDirectory? { site.keeper }
-    var credentials: PlaygroundCredentials { site.credentials }
-    var logins: LoginGate? { site.logins }
-    var electionTimeout: Duration { site.electionTimeout }
     var engine: String? { program.engine }
     var faultSupport: FaultSupport { program.faultSupport }
     var clients: ClientMonitor? { site.proxy?.monitor }
@@ -166,10 +159,6 @@ final class ProcessNodeHost: NodeOwner {
 
     // MARK: News
 
-    private func say(_ id: MemberID, _ process: NodeProcessState) {
-        handler.withLock { $0 }?(NodeEvent(node: id, at: Clock.now(), process: process))
-    }
-
     private func set(_ id: MemberID, _ state: NodeProcessState, from isExpected: (NodeProcessState) -> Bool = { _ in true }, life process: ChildProcess? = nil) {
         let hasChanged = lives.withLock { lives in
             guard lives[id]!.state != state, isExpected(lives[id]!.state), process == nil || lives[id]!.process === process else { return false }
@@ -177,7 +166,7 @@ final class ProcessNodeHost: NodeOwner {
             if case .dead = state { lives[id]!.startedAtMilliseconds = 0 }
             return true
         }
-        if hasChanged { say(id, state) }
+        if hasChanged { handler.withLock { $0 }?(NodeEvent(node: id, at: Clock.now(), process: state)) }
     }
 
     private func receive(_ text: String, from id: MemberID) {
@@ -258,7 +247,7 @@ final class ProcessNodeHost: NodeOwner {
     }
 
     func restart(_ id: MemberID) async throws {
-        if lives.withLock({ $0[id]?.process?.end == nil && $0[id]?.process != nil }) { try await stop(id) }
+        if processID(id) != nil { try await stop(id) }
         try await start(node(id))
     }
 

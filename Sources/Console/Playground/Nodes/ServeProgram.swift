@@ -6,7 +6,6 @@ import Server
 
 /// `quarterdeck serve` of this program, which supports all faults.
 struct ServeProgram: NodeProgram {
-    let executable: String
     let options: PlaygroundOptions
     let site: PlaygroundSite
 
@@ -16,7 +15,7 @@ struct ServeProgram: NodeProgram {
     let faultSupport = FaultSupport()
 
     func command(for node: HostedNode) -> [String] {
-        [executable, "serve"] + site.membershipArguments(of: node) + [
+        [options.executable, "serve"] + site.membershipArguments(of: node) + [
             "--listen-client-urls", address(of: node).url, "--advertise-client-urls", site.advertisedURL(of: node),
             "--listen-peer-urls", site.peerAddress(of: node).url, "--supervised", "\(getpid())",
             "--initial-cluster-state", site.clusterState(of: node),
@@ -24,7 +23,7 @@ struct ServeProgram: NodeProgram {
     }
 
     func address(of node: HostedNode) -> InnerAddress { site.clientAddress(of: node) }
-    func restorer() -> [String] { [executable] }
+    func restorer() -> [String] { [options.executable] }
     func prepare(_ nodes: [HostedNode]) async throws {}
     func hasStarted(_ node: HostedNode, as process: pid_t) {}
     func obey(_ plan: FaultPlan) async {}

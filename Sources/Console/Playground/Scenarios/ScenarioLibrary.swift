@@ -94,9 +94,7 @@ extension Scenario {
 
     /// The options of a playground for this scenario.
     package func playground(engine: PlaygroundOptions.Engine) -> PlaygroundOptions {
-        var playground = PlaygroundOptions()
-        playground.engine = engine
-        playground.nodeCount = nodes
+        var playground = PlaygroundOptions(engine: engine, nodeCount: nodes)
         playground.snapshotCount = options.snapshotCount
         playground.catchUpEntries = options.catchUpEntries
         playground.quotaBytes = options.quotaBytes

@@ -100,19 +100,6 @@ package struct NodeView: Hashable, Sendable {
     /// By `ClusterKnowledge.leaderInOffice`.
     package var isInOffice = false
 
-    package init(
-        id: MemberID, process: MemberCondition, isAnswering: Bool, leader: MemberID = 0, term: Term = 0, commit: UInt64 = 0, applied: UInt64 = 0, revision: Revision = 0
-    ) {
-        self.id = id
-        self.process = process
-        self.isAnswering = isAnswering
-        self.leader = leader
-        self.term = term
-        self.commit = commit
-        self.applied = applied
-        self.revision = revision
-    }
-
     package var isUp: Bool { process == .answers && isAnswering }
 }
 

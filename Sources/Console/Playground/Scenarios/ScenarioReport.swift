@@ -76,12 +76,6 @@ package struct ScenarioReport: Codable, Sendable {
     /// What each program suffered from each fault.
     package var programs: [ProgramHarm.Row] = []
 
-    package var json: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: (try? encoder.encode(self)) ?? Data("{}".utf8), as: UTF8.self)
-    }
-
     /// The last line of the output.
     package var summary: String {
         var parts = ["\(elections.count) \(elections.count == 1 ? "election" : "elections")"]
@@ -90,19 +84,14 @@ package struct ScenarioReport: Codable, Sendable {
         }
         parts.append("longest write outage: \(canary.longestGapMilliseconds) ms")
         let written = load.acknowledgedWrites + canary.acknowledged
-        parts.append("\(ScenarioText.count(written)) acknowledged writes" + (written > 0 && violations.isEmpty && canary.lost == 0 ? ", none lost" : ""))
+        let isWhole = written > 0 && violations.isEmpty && canary.lost == 0
+        parts.append("\(Format.count(written)) acknowledged writes" + (isWhole ? ", none lost" : ""))
         return "\(outcome.rawValue) in \(String(printf: "%.1f", seconds)) s: " + parts.joined(separator: ", ")
     }
 }
 
 /// Descriptions of the parts of a scenario.
 package enum ScenarioText {
-    /// 48,210
-    package static func count(_ n: Int) -> String {
-        let digits = Array(String(n))
-        return digits.indices.map { (index: Int) in index > 0 && (digits.count - index).isMultiple(of: 3) ? ",\(digits[index])" : String(digits[index]) }.joined()
-    }
-
     package static func milliseconds(_ n: Int64) -> String { n < 10_000 ? "\(n) ms" : String(printf: "%.1f s", Double(n) / 1_000) }
 
     package static func name(_ action: Scenario.Action) -> String {
@@ -155,7 +144,7 @@ package enum ScenarioText {
         case .refused(let nodes): "a vote for \(names(nodes)) is refused"
         case .writesSucceed: "writes succeed"
         case .writesFail: "writes fail"
-        case .writes(let count): "\(ScenarioText.count(count)) writes were acknowledged"
+        case .writes(let count): "\(Format.count(count)) writes were acknowledged"
         case .snapshotInstalled: "a snapshot was installed"
         case .nodesDown(let count): "\(count) nodes are down"
         case .fault(let verb): "a fault of the kind \(verb) is on"

@@ -17,10 +17,7 @@ package final class ScenarioRunner: Sendable {
     }
 
     /// The reason why a step could not be carried out.
-    package struct Failure: Error, CustomStringConvertible {
-        package var description: String
-        package init(_ description: String) { self.description = description }
-    }
+    typealias Failure = NodeHostError
 
     let scenario: Scenario
     let stage: any ScenarioStage
@@ -29,7 +26,7 @@ package final class ScenarioRunner: Sendable {
     let reader: LessonReader?
     let processes = LessonProcesses()
     let report: @Sendable (News) -> Void
-    let state = Mutex(State())
+    let state: Mutex<State>
 
     struct State {
         var startedAt: Int64 = 0
@@ -67,8 +64,6 @@ package final class ScenarioRunner: Sendable {
         var output = ""
         /// Commands in the background that have printed their expected text.
         var printed: Set<String> = []
-
-        init(caption: String = "") { self.caption = caption }
     }
 
     /// The pause between two checks of a condition.
@@ -87,7 +82,7 @@ package final class ScenarioRunner: Sendable {
         self.engine = engine
         self.reader = reader
         self.report = report
-        state.withLock { $0.caption = scenario.title }
+        state = Mutex(State(caption: scenario.title))
     }
 
     // MARK: The whole scenario
@@ -445,7 +440,8 @@ package final class ScenarioRunner: Sendable {
 
     private func verdict() -> String {
         guard let verdict = stage.log.facts.pastLoads.last else { return "nothing was written" }
-        return "\(ScenarioText.count(verdict.acknowledgedWrites)) acknowledged writes, \(ScenarioText.count(verdict.confirmedWrites)) confirmed, \(verdict.violations.isEmpty ? "consistent" : verdict.violations[0])"
+        return "\(Format.count(verdict.acknowledgedWrites)) acknowledged writes, "
+            + "\(Format.count(verdict.confirmedWrites)) confirmed, \(verdict.violations.first ?? "consistent")"
     }
 
     private func heal(_ healing: FaultHealing) async throws -> String {
@@ -550,12 +546,13 @@ package final class ScenarioRunner: Sendable {
             try Task.checkCancellation()
             let facts = log.facts
             let written = facts.acknowledgedWrites + facts.canaryCheck.acknowledged
-            let found = written == 0 ? "nothing was written" : "\(facts.lostWrites) of \(ScenarioText.count(written))"
+            let found = written == 0 ? "nothing was written" : "\(facts.lostWrites) of \(Format.count(written))"
             return result("lost acknowledged writes", "at most \(most)", found, written > 0 && facts.lostWrites <= most)
         case .consistencyClean:
             let facts = log.facts
             let isEmpty = facts.verdicts.allSatisfy { $0.acknowledgedWrites + $0.checkedReads == 0 }
-            let found = isEmpty ? "nothing was written or read" : facts.violations.first ?? "clean, \(ScenarioText.count(facts.verdicts.reduce(0) { $0 + $1.checkedReads })) reads checked"
+            let clean = "clean, \(Format.count(facts.verdicts.reduce(0) { $0 + $1.checkedReads })) reads checked"
+            let found = isEmpty ? "nothing was written or read" : facts.violations.first ?? clean
             return result("consistency", "clean", found, !isEmpty && facts.violations.isEmpty)
         case .elections(let range):
             let count = log.facts.elections.changes.count
