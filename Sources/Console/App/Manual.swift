@@ -1,7 +1,6 @@
 import Base
 import QuarterdeckPlatform
 import QuarterdeckServe
-import QuarterdeckSystem
 
 /// quarterdeck(1), made of what the commands say about themselves and of the table of `serve`'s flags.
 enum Manual {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcfile
 import QuarterdeckSystem

@@ -1,6 +1,5 @@
 import ArgumentParser
 import QuarterdeckModel
-import QuarterdeckSystem
 import QuarterdeckTransfer
 
 /// Forms that are read.

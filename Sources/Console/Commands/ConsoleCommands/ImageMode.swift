@@ -1,7 +1,6 @@
 import QuarterdeckCommandKit
 import QuarterdeckPlatform
 import QuarterdeckPlayground
-import QuarterdeckServe
 import QuarterdeckSession
 import QuarterdeckSystem
 

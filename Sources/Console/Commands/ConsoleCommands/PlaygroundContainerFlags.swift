@@ -1,7 +1,6 @@
 import ArgumentParser
 import QuarterdeckHTTP
 import QuarterdeckPlayground
-import QuarterdeckSystem
 
 /// The flags of a playground whose clients are in other containers or on other machines.
 struct PlaygroundContainerFlags: ParsableArguments {

@@ -1,5 +1,4 @@
 import Base
-import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckProject

@@ -8,7 +8,6 @@ import QuarterdeckPlayground
 import QuarterdeckProcesses
 import QuarterdeckProcfile
 import QuarterdeckSession
-import QuarterdeckSystem
 import Synchronization
 
 /// The services of a Procfile beside a playground. They start once it is ready, and end with it.

@@ -2,7 +2,6 @@ import ArgumentParser
 import Base
 import QuarterdeckCommandKit
 import QuarterdeckConnections
-import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSession
 import QuarterdeckSystem

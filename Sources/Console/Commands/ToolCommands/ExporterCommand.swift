@@ -1,5 +1,4 @@
 import ArgumentParser
-import Base
 import Client
 import QuarterdeckCommandKit
 import QuarterdeckConnections

@@ -1,7 +1,6 @@
 import Client
 import QuarterdeckCrypto
 import QuarterdeckPlatform
-import QuarterdeckSystem
 import QuarterdeckTLS
 import Server
 import Synchronization

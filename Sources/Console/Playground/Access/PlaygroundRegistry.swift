@@ -1,5 +1,4 @@
 import QuarterdeckPlatform
-import QuarterdeckSystem
 
 /// The running playgrounds of this user. Each has a file in a temporary directory that only the user can read, and
 /// that ends with its process.

@@ -1,4 +1,3 @@
-import Base
 import QuarterdeckPlatform
 import QuarterdeckSystem
 

@@ -2,7 +2,6 @@ import Base
 import NIOCore
 import NIOPosix
 import QuarterdeckConnections
-import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckTLS

@@ -1,4 +1,3 @@
-import QuarterdeckConnections
 import QuarterdeckModel
 
 /// The answer to `GET /status`. `docs/reference/faults.md` describes it.

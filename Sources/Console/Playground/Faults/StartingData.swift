@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckModel
 
 /// The keys of a playground at its start, or at `save data`. `reset data` writes them back, so that the revision only
 /// rises, and watches and connections continue.

@@ -2,7 +2,6 @@ import Base
 import QuarterdeckPlatform
 import QuarterdeckSystem
 import Replica
-import Server
 
 /// The settings that a data directory remembers, in its file `layout.json`.
 package struct PlaygroundLayout: Codable, Equatable, Sendable {

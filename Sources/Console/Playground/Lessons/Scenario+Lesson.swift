@@ -1,5 +1,3 @@
-import QuarterdeckModel
-
 /// A lesson is a scenario in which the learner acts or predicts.
 extension Scenario {
     package struct Task: Hashable, Sendable {

@@ -1,7 +1,6 @@
 import Base
 import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckSystem
 import QuarterdeckYAML
 
 /// Reads the steps that lessons add to scenarios. `lessons/README.md` describes them.

@@ -3,7 +3,6 @@ import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckPlatform
 import QuarterdeckProcesses
-import QuarterdeckSystem
 import Synchronization
 
 /// Checks the alert rules every ten seconds against the reports about the cluster. It sends no requests to the cluster.

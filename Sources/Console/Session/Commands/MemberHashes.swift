@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckModel
 import QuarterdeckPlayground
 
 /// The hashes of several members at one revision, for a command or a scenario. The observer's periodic comparison is

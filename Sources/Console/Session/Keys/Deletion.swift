@@ -1,5 +1,4 @@
 import Base
-import QuarterdeckModel
 
 struct Deletion: Hashable, Sendable {
     /// The memory of an entry in a log, besides its name.

@@ -1,5 +1,4 @@
 import Base
-import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
 import QuarterdeckValues

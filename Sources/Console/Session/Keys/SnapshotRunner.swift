@@ -1,5 +1,4 @@
 import Base
-import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlatform

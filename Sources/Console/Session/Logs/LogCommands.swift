@@ -1,6 +1,5 @@
 import QuarterdeckConnections
 import QuarterdeckModel
-import QuarterdeckMonitoring
 import QuarterdeckPlayground
 import QuarterdeckSystem
 

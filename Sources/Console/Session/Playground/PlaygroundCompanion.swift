@@ -1,5 +1,4 @@
 import Client
-import QuarterdeckModel
 import QuarterdeckPlayground
 
 /// A playground whose nodes listen.

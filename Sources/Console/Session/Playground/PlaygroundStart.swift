@@ -1,7 +1,6 @@
 import Client
 import QuarterdeckConnections
 import QuarterdeckHTTP
-import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckPlayground
 import QuarterdeckSystem

@@ -2,7 +2,6 @@ import CQuarterdeckProcesses
 import Client
 import QuarterdeckConnections
 import QuarterdeckPlatform
-import QuarterdeckProcesses
 import QuarterdeckShop
 import QuarterdeckSystem
 

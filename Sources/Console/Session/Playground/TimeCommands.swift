@@ -3,7 +3,6 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
-import QuarterdeckSystem
 
 /// Slow motion, and the single write with which a person tries it out.
 struct TimeCommands: SessionPart {

@@ -1,6 +1,5 @@
 import QuarterdeckLedger
 import QuarterdeckPlatform
-import QuarterdeckSystem
 
 /// A named pipe in a recorder's directory, through which consoles on the same machine report their changes. A line is written at once or not at all, and no
 /// console waits for the recorder.

@@ -3,7 +3,6 @@ import QuarterdeckIncidents
 import QuarterdeckLedger
 import QuarterdeckModel
 import QuarterdeckPlatform
-import QuarterdeckSystem
 
 /// The lines that a session remembers: in a playground's directory, or else only in memory. Confined to one queue.
 final class MemoryStore: @unchecked Sendable {

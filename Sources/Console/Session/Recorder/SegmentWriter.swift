@@ -1,5 +1,4 @@
 import QuarterdeckGRPC
-import QuarterdeckIncidents
 import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckSystem

@@ -1,5 +1,4 @@
 import Base
-import Client
 import QuarterdeckConnections
 import QuarterdeckIncidents
 import QuarterdeckLedger

@@ -1,6 +1,5 @@
 import Base
 import QuarterdeckLedger
-import QuarterdeckModel
 import QuarterdeckPlatform
 
 /// Encodes the lines of a recording. Every string passes through `ForeignText`, so that no field can carry a secret

@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckMonitoring
 import QuarterdeckPlatform

@@ -1,6 +1,5 @@
 import Base
 import Client
-import QuarterdeckModel
 import QuarterdeckSystem
 import Synchronization
 

@@ -1,7 +1,5 @@
-import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckMonitoring
-import QuarterdeckPlayground
 
 /// What one part of a session publishes for the others, through `Mailbox.publish`. The screen does not get it.
 enum SessionNews: Sendable {

@@ -1,4 +1,3 @@
-import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckPlayground
 import QuarterdeckSystem

@@ -3,7 +3,6 @@ import Client
 import QuarterdeckConnections
 import QuarterdeckModel
 import QuarterdeckSystem
-import QuarterdeckTransfer
 import Synchronization
 
 /// Writes change sets. No other code of the console writes the user's keys.

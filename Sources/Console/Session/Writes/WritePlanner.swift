@@ -1,4 +1,3 @@
-import Algorithms
 import Base
 import Client
 import QuarterdeckKubernetes
