@@ -156,6 +156,23 @@ import Testing
         #expect(session.userCommands.suffix(3).contains(.clients(.look(false))))
     }
 
+    @Test func theTitleDoesNotCountAReturningProgramTwice() {
+        var session = Session(Self.size)
+        session.tell(.cluster(session.model.cluster))
+        session.press(KeyPress("#"))
+        let cluster = ScriptedCluster(at: session.model.now.microseconds)
+        func connect(_ numbers: ClosedRange<Int>) {
+            for number in numbers { cluster.connect("app-\(number)", process: 1_000 + number).put("/a") }
+            session.tell(ClientScript.news(of: cluster))
+        }
+        connect(1...200)
+        #expect(session.screen.contains("200 programs, ") && !session.screen.contains("at least"))
+        // There are 231 programs, and 15 of those without a row connect a second time.
+        connect(201...231)
+        connect(201...215)
+        #expect(session.screen.contains("at least 201 programs, "))
+    }
+
     @Test func anElectionNamesTheProgramsAndTheFateOfTheirWrites() {
         let screen = Scene.play(.electionsPrograms, Self.size).screen
         #expect(screen.contains("orders-api waited 1,030 ms, and 2 calls failed."))

@@ -97,8 +97,9 @@ extension ClientsScreen {
     private func drawPrograms(_ canvas: inout Canvas, _ rect: Rect) {
         let rows = rows
         let users = clients.userPrograms.map(\.report)
-        let count = users.reduce(0) { $0 + max(1, $1.summedPrograms) }
-        var facts = [Format.plural(Int64(count), "program")]
+        // The row for the others counts a program again each time it returns, so it proves only one.
+        let bound: String = users.contains { $0.summedPrograms > 0 } ? "at least " : ""
+        var facts = [bound + Format.plural(Int64(users.count), "program")]
         facts.append(Format.plural(Int64(users.reduce(0) { $0 + $1.connections }), "connection"))
         if state.order != .arrival { facts.append("by " + state.order.rawValue) }
         if state.isReversed { facts.append("reversed") }
