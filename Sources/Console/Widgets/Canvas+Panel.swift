@@ -17,7 +17,7 @@ extension Canvas {
         let place: Rect = rect.content
         let width: Int = min(title.cellWidth, place.columns)
         let ink: Style = .ink(isFocused ? .focus : .border)
-        audit?.room.panels.append(rect.intersection(clip))
+        auditPanel(rect)
         if hasFrames, rect.rows > 1 { frame(rect, isFocused ? .heavy : .light, ink, hasTop: false) }
         spans(title, place.column, rect.row, width: width)
         let start: Int = place.column + width + (width > 0 ? 1 : -1)

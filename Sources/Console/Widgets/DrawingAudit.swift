@@ -1,9 +1,15 @@
-/// Notices text that a later drawing spoils, and content that lacks room beside free room. Tests give one to the
-/// canvas; the program does not.
+/// Notices text that a later drawing spoils, and records the places of panels for the tests' `RoomAudit`. Tests give
+/// one to the canvas; the program does not.
 package final class DrawingAudit {
     package private(set) var faults: [String] = []
 
-    package var room = RoomAudit()
+    /// The screen before anything was drawn over its panels. Panels and lists that come later are not recorded.
+    fileprivate(set) var body: CellGrid?
+    fileprivate(set) var hasFrames = true
+    fileprivate(set) var panels: [Rect] = []
+    /// The places of the lists that have more rows than they show.
+    fileprivate(set) var shortLists: [Rect] = []
+    fileprivate(set) var omissions: [(text: String, row: Rect, grid: CellGrid)] = []
 
     package init() {}
 
@@ -33,5 +39,22 @@ package final class DrawingAudit {
         if isInNumber(shown.lowerBound) || isInNumber(shown.upperBound) {
             faults.append("a number is cut in \"\(text)\", row \(row)")
         }
+    }
+}
+
+extension Canvas {
+    /// Call it once, before anything is drawn over the panels.
+    package func auditRoom() {
+        audit?.body = grid
+        audit?.hasFrames = hasFrames
+    }
+
+    func auditPanel(_ rect: Rect) { if audit?.body == nil { audit?.panels.append(rect.intersection(clip)) } }
+
+    package func auditShortList(in area: Rect) { if audit?.body == nil { audit?.shortLists.append(area) } }
+
+    /// Call it when the row is complete.
+    package func auditOmitted(_ text: @autoclosure () -> [String], from row: Rect) {
+        audit?.omissions += text().map { ($0, row, grid) }
     }
 }

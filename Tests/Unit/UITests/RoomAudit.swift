@@ -1,11 +1,9 @@
+@testable import QuarterdeckWidgets
+
 /// Checks that room follows content, and that all content is in whole frames. It reads the finished cells, so it
 /// shares no rule with the layouts.
-package struct RoomAudit {
-    package private(set) var faults: [String] = []
-    /// The panels that have not been checked yet, with their frames.
-    var panels: [Rect] = []
-    /// The places of the lists that have more rows than they show.
-    var shortLists: [Rect] = []
+struct RoomAudit {
+    private(set) var faults: [String] = []
 
     /// So many blanks separate two columns.
     private static let gapColumns = 3
@@ -14,27 +12,28 @@ package struct RoomAudit {
     /// An ellipsis after one of these stands for a wait, a range or a list, and not for a cut.
     private static let phrases = ["ing", "metrics", "nodes", "defragment", " "]
 
-    /// Call it before anything is drawn over the panels.
-    mutating func check(_ grid: CellGrid, hasFrames: Bool) {
-        if hasFrames { checkFrames(grid) }
-        panels = panels.map(\.content)
-        for panel in panels {
-            checkColumns(of: panel, grid)
-            if shortLists.contains(where: { !$0.intersection(panel).isEmpty }) { checkRows(around: panel, grid) }
+    init(_ audit: DrawingAudit) {
+        if let grid = audit.body {
+            if audit.hasFrames { checkFrames(audit.panels, grid) }
+            let panels: [Rect] = audit.panels.map(\.content)
+            for panel in panels {
+                checkColumns(of: panel, grid)
+                guard audit.shortLists.contains(where: { !$0.intersection(panel).isEmpty }) else { continue }
+                checkRows(around: panel, among: panels, grid)
+            }
         }
-        panels = []
-        shortLists = []
+        for (text, row, grid) in audit.omissions { omitted(text, from: row, grid) }
     }
 
     /// - Parameter row: the place from which it was left out.
-    mutating func omitted(_ text: String, from row: Rect, _ grid: CellGrid) {
+    private mutating func omitted(_ text: String, from row: Rect, _ grid: CellGrid) {
         guard Self.blankRuns(in: row, grid).contains(where: { $0 >= text.cellWidth + 2 * Self.gapColumns }) else {
             return
         }
         faults.append("\"\(text)\" is left out beside free room: \(grid.text(row: row.row))")
     }
 
-    private mutating func checkFrames(_ grid: CellGrid) {
+    private mutating func checkFrames(_ panels: [Rect], _ grid: CellGrid) {
         let corners: Set<UInt32> = Set((FrameLines.light.corners + FrameLines.heavy.corners).map(\.value))
         for (index, panel) in panels.enumerated() {
             let ends: [UInt32] = [panel.row, panel.endRow - 1].flatMap { row in
@@ -67,7 +66,7 @@ package struct RoomAudit {
     }
 
     /// The panels above one, or below it, can give it the rows that all of them leave blank.
-    private mutating func checkRows(around panel: Rect, _ grid: CellGrid) {
+    private mutating func checkRows(around panel: Rect, among panels: [Rect], _ grid: CellGrid) {
         let stacked = panels.filter { $0.column < panel.endColumn && panel.column < $0.endColumn }
         // Two contents have a last row and a title between them.
         for side in [stacked.filter { $0.endRow + 2 == panel.row }, stacked.filter { panel.endRow + 2 == $0.row }] {
@@ -90,15 +89,6 @@ package struct RoomAudit {
     }
 }
 
-extension Canvas {
-    /// Checks the panels that were drawn since the last call.
-    package func auditRoom() { audit?.room.check(grid, hasFrames: hasFrames) }
-
-    package func auditShortList(in area: Rect) { audit?.room.shortLists.append(area) }
-
-    /// Call it when the row is complete.
-    package func auditOmitted(_ text: @autoclosure () -> [String], from row: Rect) {
-        guard let audit else { return }
-        for each in text() { audit.room.omitted(each, from: row, grid) }
-    }
+extension DrawingAudit {
+    var room: RoomAudit { RoomAudit(self) }
 }
