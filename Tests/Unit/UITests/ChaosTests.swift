@@ -56,15 +56,13 @@ import Testing
         #expect(session.screen.contains("target n1") && !session.screen.contains("target n1 →"))
     }
 
-    @Test func undoHealsTheLastAndHealAllEverything() {
+    @Test func theLastTheSelectedAndAllFaultsAreHealed() {
         var session = Self.open()
-        session.press(KeyPress("U"))
-        #expect(session.screen.contains("nothing to undo: no active fault"))
         session.press(KeyPress("H"))
         #expect(session.screen.contains("nothing to heal: no active fault"))
         #expect(session.userCommands.isEmpty)
         Self.isOn(&session, .pause(ids[0]), .disk(ids[2], .stuck))
-        session.press(KeyPress("U"))
+        session.type(":heal last\n")
         #expect({ if case .healFault(_, .disk(ids[2], .stuck))? = session.commands.last { true } else { false } }())
         session.press(KeyPress("D"))
         #expect({ if case .healFault(_, .pause(ids[0]))? = session.commands.last { true } else { false } }())
@@ -289,9 +287,9 @@ import Testing
 
     @Test func theLoadIsSetUpFromHereAndByPalette() {
         var session = Self.open()
-        session.press(KeyPress("e"))
+        session.press(KeyPress(.backTab), KeyPress(.backTab), KeyPress(.enter))
         guard (session.model.overlay as? Form)?.content is WorkloadForm else { Issue.record("no form"); return }
-        session.press(KeyPress(.escape), KeyPress(.backTab), KeyPress(.backTab), KeyPress(.enter), KeyPress(.enter))
+        session.press(KeyPress(.enter))
         #expect({ if case .setWorkload(_, .some)? = session.commands.last { true } else { false } }())
         session.press(KeyPress("1"), KeyPress(":"))
         session.type("load\n")

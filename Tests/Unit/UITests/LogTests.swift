@@ -137,7 +137,7 @@ extension LogState {
         session.press(KeyPress("h"), KeyPress("h"))
         #expect(session.screen.contains("[console]"))
         #expect(session.screen.contains("no line passes the filters"))
-        session.press(KeyPress("f"), KeyPress("/"))
+        session.press(KeyPress("l"), KeyPress("/"))
         session.type("line 11")
         #expect(session.model.log.lines.rows.count == 6)
         session.press(KeyPress(.enter), KeyPress("m"))

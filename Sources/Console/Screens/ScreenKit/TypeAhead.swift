@@ -70,7 +70,7 @@ extension Verb {
     /// False for the ways out of a screen, and for whatever else does not depend on its rows.
     package var mayWait: Bool {
         switch self {
-        case .view, .lastView, .back, .goBack, .quit, .palette, .help, .enlarge, .shrink, .refresh, .redraw, .suspend,
+        case .view, .lastView, .back, .goBack, .quit, .palette, .help, .enlarge, .refresh, .redraw, .suspend,
             .saveScreen, .savePage, .workload, .workloadSettings, .healAll, .shop, .replay, .lesson:
             false
         default: true

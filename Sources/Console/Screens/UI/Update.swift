@@ -180,7 +180,6 @@ extension Model {
         case .nextPanel: changePanel(1)
         case .previousPanel: changePanel(-1)
         case .enlarge: isEnlarged = true
-        case .shrink: isEnlarged = false
         case .palette: overlay = Menu(isTyping: true)
         case .help where world.lesson?.isLesson == true: overlay = GlossaryPage(over: self)
         case .help: overlay = Menu(isTyping: false)

@@ -55,10 +55,6 @@ extension ChaosScreen {
                 rank: 32,
                 menu: 14, group: .faults, changes: .selection, obstacle: { $0.obstacle(toAct: .tear) }),
             action(
-                ChaosVerb.undo, "undo-fault", "Heal last fault", "End the fault that was added last.", keys: ["U"],
-                in: .chaos, hint: "undo", rank: 12, menu: 16, group: .faults, changes: .cluster,
-                obstacle: { $0.attachedObstacle ?? ($0.faults.isEmpty ? "nothing to undo: no active fault" : nil) }),
-            action(
                 ChaosVerb.heal, "heal-fault", "Heal selected fault",
                 "End the selected fault, or the newest one of the node or link.", keys: ["D", KeyPress(.delete)],
                 in: .chaosTargets, hint: "heal", rank: 21, menu: 15, group: .faults, changes: .cluster,
@@ -75,7 +71,6 @@ extension ChaosScreen {
             stopScenarioAction(
                 ChaosVerb.stopScenario, in: .scenarios, hint: "stop", rank: 13, menu: 19, obstacle: \.attachedObstacle),
             .workload(in: .chaos, rank: 23, menu: 6), .savePage(in: .chaos, rank: 30, menu: 30),
-            .workloadSettings(in: .chaos, rank: 34, menu: 6),
         ] + CatalogueEntry.nodeKeys(in: .chaos, ranks: [13, 16, 15, 14, 14, 16], menu: 0)
 
     var scenarioObstacle: Obstacle? {

@@ -151,8 +151,8 @@ extension ChaosScreen {
     // MARK: Active
 
     private func drawActiveFaults(_ canvas: inout Canvas, _ rect: Rect) {
-        let acts = faults.isEmpty ? [] : [("H", "heal all"), ("U", "undo last"), ("D", "heal")]
-        let keys = acts.prefix(rect.columns >= 60 && panelTabs(bodyRect) == nil ? 3 : 1).enumerated().flatMap {
+        let acts = faults.isEmpty ? [] : [("H", "heal all"), ("D", "heal")]
+        let keys = acts.prefix(rect.columns >= 60 && panelTabs(bodyRect) == nil ? 2 : 1).enumerated().flatMap {
             [Span($0 > 0 ? " · " : "", .dim), Span($1.0, .key, .bold), Span(" " + $1.1, .dim)]
         }
         // The whole text of a fault is more important than its effect.
@@ -221,10 +221,8 @@ extension ChaosScreen {
     private func drawLoad(_ canvas: inout Canvas, _ rect: Rect) {
         guard !rect.isEmpty else { return }
         let state: Span = isSwitchingWorkload ? Span("switching…", .warn) : workload.isOn ? Span("running", .ok) : Span("off", .dim)
-        let keys = [
-            Span("W", .key, .bold), Span(workload.isOn ? " stops · " : " starts · ", .dim), Span("e", .key, .bold),
-            Span(" settings", .dim),
-        ]
+        var keys = [Span("W", .key, .bold), Span(workload.isOn ? " stops" : " starts", .dim)]
+        if panel == .load { keys += [Span(" · ", .dim), Span("↵", .key, .bold), Span(" settings", .dim)] }
         let title = tabbed([Span("Workload", .title, .bold)], of: .load)
         let inside = canvas.panel(rect, isFocused: panel == .load, title: title, right: [state], keys: keys)
         guard !inside.isEmpty else { return }

@@ -9,7 +9,6 @@ enum ChaosVerb: ScreenVerb {
     case act(FaultAct)
     /// Cuts a link one way, or reconnects it.
     case cut
-    case undo
     case heal
     case runScenario, stopScenario
 }
@@ -72,7 +71,6 @@ extension ChaosScreen {
             guard act.isImmediate, let target = chaosTarget else { return openFaultForm(act) }
             if act == .stop { add([.stop(target.node.id)], milliseconds: nil) }
         case .cut: toggleCut()
-        case .undo: if let last = faults.last { heal(last.fault) }
         case .heal: if let fault = faultToHeal { heal(fault.fault) }
         case .runScenario: if let selectedScenario { run(scenario: selectedScenario.name) }
         case .stopScenario: stopScenario()

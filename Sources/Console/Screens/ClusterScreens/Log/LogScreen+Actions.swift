@@ -18,9 +18,6 @@ extension LogScreen {
                 \.state.filter.level, "the level is",
                 [(.error, "error", "show errors, only errors"), (.warning, "warn", "show warnings")])),
         action(
-            LogVerb.nextNode, "log-node", "Choose log source", "Show the log of one node, of the console, or of all.",
-            keys: ["f"], in: .log, hint: "node", rank: 12, menu: 2),
-        action(
             LogVerb.older, "match-before", "Older match", "Go to the next older log line that matches the search.",
             keys: ["n"], in: .log, hint: "older match", rank: 21, menu: 6,
             obstacle: { $0.state.filter.words.terms.isEmpty ? "no search yet: press /" : nil }),

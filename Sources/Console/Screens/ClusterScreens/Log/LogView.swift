@@ -33,7 +33,7 @@ extension LogScreen {
         if shown < lines.count { facts = [Span("\(Format.count(shown)) of ", .dim)] }
         facts.append(Span(Format.plural(Int64(lines.count), "line"), .dim))
         if lines.appended > lines.count { facts.append(Span(" · the newest of \(Format.count(lines.appended))", .faint)) }
-        var keys: [Span] = []
+        var keys = [Span("h l", .key, .bold), Span(" node", .dim)]
         if lines.isHeld {
             keys = [
                 Span("‖ frozen", .accent, .bold),

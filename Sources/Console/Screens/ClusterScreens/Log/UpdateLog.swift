@@ -4,7 +4,7 @@ import QuarterdeckWidgets
 
 /// What only the Log screen does.
 enum LogVerb: ScreenVerb {
-    case hold, level, nextNode, showsAll, older, newer, copy, export, clear, restore, add
+    case hold, level, showsAll, older, newer, copy, export, clear, restore, add
 }
 
 extension LogScreen {
@@ -47,7 +47,6 @@ extension LogScreen {
         switch verb {
         case .hold: if state.lines.isHeld { state.lines.follow() } else { state.lines.hold() }
         case .level: state.filter.level = LogLine.Level(rawValue: (state.filter.level.rawValue + 1) % LogLine.Level.critical.rawValue) ?? .debug
-        case .nextNode: state.cycle(1, origins)
         case .showsAll: state.filter.showsAll.toggle()
         case .older: if !state.jump(-1) { say("no older line has \(state.lines.cursor.filter.text)", .dim) }
         case .newer: if !state.jump(1) { say("no newer line has \(state.lines.cursor.filter.text)", .dim) }

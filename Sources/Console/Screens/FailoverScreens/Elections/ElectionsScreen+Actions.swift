@@ -31,10 +31,6 @@ extension ElectionsScreen {
                     { $0.state.right != nil }, "the timeline is", on: ("frozen", ""),
                     off: ("running", "unfreeze timeline"))
             ),
-            action(
-                ElectionsVerb.export, "export-elections", "Export elections", "Save all elections to a JSON file.",
-                keys: [], in: .elections, group: .save,
-                obstacle: { $0.elections.elections.isEmpty ? "no election was seen yet" : nil }),
             .savePage(in: .elections, rank: 25, menu: 24),
             action(
                 ElectionsVerb.record, "record", "Record session",

@@ -7,7 +7,7 @@ import QuarterdeckWidgets
 /// What only the Elections screen does.
 enum ElectionsVerb: ScreenVerb {
     case zoomIn, zoomOut, earlier, later, hold
-    case export, record, canary
+    case record, canary
     case play, holdTime, stepTime, dropMessage, fireTimer, writeEntry
 }
 
@@ -48,7 +48,6 @@ extension ElectionsScreen {
         case .earlier: selectElection(1)
         case .later: selectElection(-1)
         case .hold: if state.right == nil { state.right = elections.clock } else { follow() }
-        case .export: openPageForm(asJSON: true)
         case .record:
             guard recordingPath == nil else {
                 send(Errand("recording", receipt: "recording ended") { .record($0, path: nil) })

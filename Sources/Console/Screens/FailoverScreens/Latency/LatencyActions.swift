@@ -7,7 +7,7 @@ import QuarterdeckWidgets
 
 /// What only the Latency screen does.
 enum LatencyVerb: ScreenVerb {
-    case source, widerWindow, narrowerWindow, previousNode, nextNode
+    case source, widerWindow, narrowerWindow, nextNode
     case exportCSV
 }
 
@@ -51,8 +51,7 @@ extension LatencyScreen {
             panel = .heat
         case .widerWindow: state.choices.window = min(LatencyState.windows.count - 1, state.choices.window + 1)
         case .narrowerWindow: state.choices.window = max(0, state.choices.window - 1)
-        case .nextNode: chooseNode(1)
-        case .previousNode: chooseNode(-1)
+        case .nextNode: chooseNextNode()
         case .exportCSV:
             let hint = "CSV of the last hour, five seconds a line; an existing file is not overwritten"
             overlay = Form(file: "~/latency-\(clockDigits).csv", title: "Export metrics", hint: hint) { model, path in
@@ -63,10 +62,10 @@ extension LatencyScreen {
     }
 
     /// All nodes (nil), then each one.
-    private mutating func chooseNode(_ step: Int) {
+    private mutating func chooseNextNode() {
         let places: [MemberID?] = [nil] + cluster.members.map { $0.id }
         let index = places.firstIndex(of: state.choices.node) ?? 0
-        state.choices.node = places[(index + step + places.count) % places.count]
+        state.choices.node = places[(index + 1) % places.count]
     }
 
     private mutating func moveCursor(_ delta: Int) {

@@ -20,14 +20,14 @@ extension LatencyScreen {
                 $0.state.choices.window == LatencyState.windows.count - 1 ? "an hour is all that is kept" : nil
             }),
         action(
-            LatencyVerb.previousNode, "latency-node-before", "Chart previous node",
-            "Show the latency of the previous node.", keys: ["("], in: .latency, hint: ") node", rank: 14, menu: 8,
-            obstacle: \.emptyClusterObstacle),
-        action(
             LatencyVerb.nextNode, "latency-node", "Chart next node",
-            "Show the latency of the next node, and after the last one of all.", keys: [")"], in: .latency, menu: 7,
-            obstacle: \.emptyClusterObstacle),
-        .workloadSettings(in: .latency, rank: 12, menu: 2),
+            "Show the latency of the next node, and after the last one of all.", keys: [")"], in: .latency,
+            hint: "node", rank: 14, menu: 7, obstacle: \.emptyClusterObstacle),
+        action(
+            Verb.workloadSettings, "workload-settings", "Workload settings",
+            "Set the workload's rates, keys, value sizes and target nodes.",
+            phrases: "write rate, configure workload, change load", keys: ["e"], in: .latency, hint: "settings",
+            rank: 12, menu: 2, group: .traffic),
         action(
             LatencyVerb.exportCSV, "export-latency", "Export metrics",
             "Save all metrics of the last hour to a CSV file.", phrases: "csv", keys: ["o"], in: .latency,

@@ -34,8 +34,8 @@ extension Model {
         action(
             Verb.lastView, "last-view", "Previous view", "Return to the view that was open before.", keys: ["-"]),
         action(
-            Verb.back, "back", "Back", "Close the current panel, search or page.", phrases: "go back, cancel",
-            keys: [KeyPress(.escape)]),
+            Verb.back, "back", "Back", "Close the current panel, search or page.",
+            phrases: "go back, cancel, unzoom, exit fullscreen", keys: [KeyPress(.escape)]),
         action(
             Verb.filter, "filter", "Search", "Filter the list. In Keys, search all names and values.",
             phrases: "filter list", keys: ["/"], hint: "filter", rank: 11, menu: 112, group: .look,
@@ -44,9 +44,6 @@ extension Model {
             Verb.enlarge, "enlarge", "Maximize panel", "Let the focused panel fill the screen.",
             phrases: "fullscreen, full screen, zoom panel, maximise", keys: ["+"], hint: "maximize",
             rank: 70, menu: 115, obstacle: \.layoutObstacle),
-        action(
-            Verb.shrink, "shrink", "Show all panels", "Return from a maximized panel to the normal layout.",
-            phrases: "unzoom, exit fullscreen", keys: ["_"], obstacle: \.layoutObstacle),
         action(
             Verb.palette, "command", "Find any action", "Type what you want to do, in any view.",
             keys: [":", .control("p")], hint: "find action", rank: 27),

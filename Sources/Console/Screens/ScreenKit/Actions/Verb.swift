@@ -4,7 +4,7 @@ package enum Verb: Hashable, ActionVerb {
     case up, down, left, right, top, bottom, halfUp, halfDown, pageUp, pageDown
     case nextPanel, previousPanel, open, back, goBack, lastView
     case reverse, copyRow
-    case filter, palette, help, enlarge, shrink
+    case filter, palette, help, enlarge
     case refresh, redraw, suspend, saveScreen, quit
     /// On the nodes that `targets(of:)` names, from every screen that lists nodes.
     case kill, restart, pause, isolate, lead, copyEndpoint

@@ -68,12 +68,4 @@ extension CatalogueEntry {
                 \.workload.isOn, "it is", on: ("on", "start workload, generate load, generate traffic, start load, load test, stress test, " + "benchmark"),
                 off: ("off", "stop workload, stop load, stop traffic"), isTitleNeutral: true))
     }
-
-    package static func workloadSettings(in context: Context, rank: Int, menu: Int) -> CatalogueEntry {
-        Model.action(
-            Verb.workloadSettings, "workload-settings", "Workload settings",
-            "Set the workload's rates, keys, value sizes and target nodes.",
-            phrases: "write rate, configure workload, change load", keys: ["e"], in: context, hint: "settings",
-            rank: rank, menu: menu, group: .traffic)
-    }
 }

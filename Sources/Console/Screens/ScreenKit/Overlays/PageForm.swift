@@ -26,15 +26,15 @@ private struct PageForm: FormContent {
 
 extension ConsoleUser {
     /// - Parameter topic: nil: the latest faults, or those at the time of a replay.
-    package mutating func openPageForm(_ topic: Report.Topic? = nil, asJSON: Bool = false) {
-        let name: String = asJSON ? "elections-\(clockDigits).json" : "report-\(clockDigits).md"
+    package mutating func openPageForm(_ topic: Report.Topic? = nil) {
+        let name: String = "report-\(clockDigits).md"
         let contents: [FormField.Option] = [
             .init("page", "Markdown: what was done, what each program suffered, and which keys changed."),
             .init("elections", "JSON: all elections with their phases, steps and cost."),
         ]
         let form = PageForm(
             topic: topic ?? (replay == nil ? .now : .moment(now)), file: .file("file", name, hint: "A new file."),
-            content: .choice("content", contents, asJSON ? 1 : 0), hasElections: !elections.elections.isEmpty)
+            content: .choice("content", contents), hasElections: !elections.elections.isEmpty)
         overlay = Form(form)
     }
 }
@@ -53,7 +53,7 @@ extension CatalogueEntry {
         Model.action(
             Verb.savePage, "save-report", "Save report",
             "Save a page for a ticket: what happened, and what programs suffered.",
-            phrases: "export report, ticket, markdown", keys: ["o"], in: context, hint: "report", rank: rank,
-            menu: menu, group: .save)
+            phrases: "export report, export elections, ticket, markdown", keys: ["o"], in: context, hint: "report",
+            rank: rank, menu: menu, group: .save)
     }
 }
