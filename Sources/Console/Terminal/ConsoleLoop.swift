@@ -55,7 +55,7 @@ package final class ConsoleLoop {
         self.themes = themes
         self.clusters = clusters
         self.model = model
-        renderer = Renderer(depth: terminal.depth, isASCII: model.glyphs == .ascii)
+        renderer = Renderer(depth: terminal.depth)
         renderer.follow(terminal.colors)
     }
 
@@ -216,7 +216,7 @@ package final class ConsoleLoop {
         case .refusedPaste(let reason): apply(.refusedPaste(reason))
         case .focused(let has):
             pacer.isFocused = has
-            apply(.focused(has))
+            apply(.tick)
         case .privateMode: break
         }
     }

@@ -117,7 +117,6 @@ package enum ScreenSaver {
             var codes = ["0"]
             if style.attributes.contains(.bold) { codes.append("1") }
             if style.attributes.contains(.dim) { codes.append("2") }
-            if style.attributes.contains(.italic) { codes.append("3") }
             if style.attributes.contains(.underline) { codes.append("4") }
             if style.attributes.contains(.reverse) { codes.append("7") }
             if case .rgb(let color) = style.foreground { codes.append("38;2;\(color.red);\(color.green);\(color.blue)") }

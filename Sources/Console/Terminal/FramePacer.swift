@@ -38,8 +38,6 @@ package struct FramePacer {
     /// The frames so far have used the share of all time until this one.
     private var spentUntil: Int64 = 0
 
-    package init() {}
-
     package mutating func request(_ new: Reason) { reason = max(reason ?? new, new) }
 
     /// nil: no frame is needed.

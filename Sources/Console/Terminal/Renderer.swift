@@ -15,7 +15,6 @@ package protocol CellSink: AnyObject {
 /// Confined to the thread of its sink.
 package struct Renderer {
     package let depth: ColorDepth
-    package let isASCII: Bool
     private var shown: CellGrid?
     private var shownTheme: Theme?
     private var terminalColors = TerminalColors()
@@ -29,18 +28,9 @@ package struct Renderer {
         var background: Int32
     }
 
-    package struct Statistics: Equatable {
-        package var runs = 0
-        package var cells = 0
-    }
-
-    package init(depth: ColorDepth, isASCII: Bool) {
+    package init(depth: ColorDepth) {
         self.depth = depth
-        self.isASCII = isASCII
     }
-
-    /// The grid on the screen (for saving it); nil before the first frame.
-    package var screen: CellGrid? { shown }
 
     /// The next frame sends every cell, and tells the terminal to forget what it shows.
     package mutating func invalidate() {
@@ -57,24 +47,21 @@ package struct Renderer {
         return true
     }
 
-    /// Shows `grid`. The answer says how much went out; zero runs and an unmoved cursor send no byte.
-    @discardableResult
-    package mutating func show(_ grid: CellGrid, theme: Theme, on sink: some CellSink) -> Statistics {
+    /// Shows `grid`. Unchanged cells and an unmoved cursor send no byte.
+    package mutating func show(_ grid: CellGrid, theme: Theme, on sink: some CellSink) {
         if theme != shownTheme {
             styles.removeAll(keepingCapacity: true)
             shownTheme = theme
             shown = nil
         }
-        let grid = isASCII ? grid.inASCII() : grid
         let runs = grid.runs(changedFrom: shown)
         let cursorMoved = shown == nil || shown!.cursor != grid.cursor
         defer { shown = grid }
-        guard !runs.isEmpty || cursorMoved || needsRepaint else { return Statistics() }
+        guard !runs.isEmpty || cursorMoved || needsRepaint else { return }
         if needsRepaint {
             sink.repaint()
             needsRepaint = false
         }
-        var statistics = Statistics(runs: runs.count)
         for run in runs {
             let look = look(of: run.style, theme)
             buffer.removeAll(keepingCapacity: true)
@@ -86,12 +73,10 @@ package struct Renderer {
                 let scalars = cell.isSingleScalar ? [] : grid.scalars(column, run.row)
                 buffer.append(Self.cell(cell.scalar, scalars, isWide: isWide, look))
             }
-            statistics.cells += run.columns
             buffer.withUnsafeBufferPointer { sink.put(column: run.column, row: run.row, cells: $0) }
         }
         sink.setCursor(grid.cursor)
         sink.flush()
-        return statistics
     }
 
     /// - Parameter scalars: empty if `first` is the only one.
@@ -113,11 +98,10 @@ package struct Renderer {
         var bits = 0
         if concrete.attributes.contains(.bold) { bits |= QD_BOLD }
         if concrete.attributes.contains(.dim) { bits |= QD_DIM }
-        if concrete.attributes.contains(.italic) { bits |= QD_ITALIC }
         if concrete.attributes.contains(.underline) { bits |= QD_UNDERLINE }
         if concrete.attributes.contains(.reverse) { bits |= QD_REVERSE }
         let look = Look(attributes: UInt16(bits), foreground: Self.number(concrete.foreground), background: Self.number(concrete.background))
-        // Styles come from a theme's few slots and gradients; RGB from user data cannot appear, so the table stays small.
+        // Styles come from a theme's few slots and gradients, so the table stays small.
         styles[style] = look
         return look
     }

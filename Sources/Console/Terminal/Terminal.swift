@@ -40,8 +40,6 @@ package final class Terminal: CellSink {
     package let isUnicode: Bool
     /// What its font can show.
     package var glyphs: GlyphSet { !isUnicode ? .ascii : ColorCapability(environment: options.environment).isLinuxConsole ? .console : .unicode }
-    /// The terminfo entry in use.
-    package let description: String
     package private(set) var size: Size
     private var isSynchronizing = false
     private var decoder = InputDecoder()
@@ -74,7 +72,6 @@ package final class Terminal: CellSink {
         qd_install_crash_handler()
         guard qd_open(color.wantsDirect, Int32(options.escapeDelayMilliseconds), &info) else { throw .unknown(term) }
         depth = color.depth(colors: Int(info.colors), isDirect: info.direct)
-        description = String(cString: info.terminal)
         size = Terminal.kernelSize() ?? Size(columns: 80, rows: 24)
         qd_resize(Int32(size.columns), Int32(size.rows))
         qd_set_modes(Int32(QD_MODE_PASTE | QD_MODE_FOCUS | (options.usesMouse ? QD_MODE_MOUSE : 0)))

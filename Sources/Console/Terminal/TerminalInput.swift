@@ -47,11 +47,6 @@ package struct InputDecoder {
     /// The device attributes have arrived, which `Terminal` asks for after its other queries.
     var hasFence = false
 
-    /// Whether a sequence is half received.
-    package var isInsideSequence: Bool {
-        if case .ground = state { false } else { true }
-    }
-
     /// The next input is not UTF-8, so the caller must feed it byte by byte.
     var wantsBytes: Bool {
         if case .oldMouse = state { true } else { false }
@@ -131,12 +126,6 @@ package struct InputDecoder {
         default: scalar == 7 || scalar == 0x9c || scalar == 0x5c // BEL, ST, or the "\" of "ESC \"
         }
         state = isOver || length > 4096 ? .ground : .unknownSequence(introducer: introducer, length: length + 1)
-    }
-
-    /// Feeds all that one read gave, and the pause after it.
-    package mutating func feed(_ all: some Sequence<Raw>, into events: inout [TerminalEvent]) {
-        for raw in all { feed(raw, into: &events) }
-        feed(.pause, into: &events)
     }
 
     private mutating func mouse(_ raw: Raw, _ text: [UInt8], into events: inout [TerminalEvent]) {

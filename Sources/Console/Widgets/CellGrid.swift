@@ -199,13 +199,10 @@ public struct CellGrid: Sendable {
     public func shown(in glyphs: GlyphSet) -> CellGrid {
         switch glyphs {
         case .unicode: self
-        case .ascii: inASCII()
+        case .ascii: translated { $0 > 0x7e ? Glyphs.ascii(for: $0) : $0 }
         case .console: translated(Glyphs.console)
         }
     }
-
-    /// The grid with every character outside ASCII replaced by the glyph of the ascii set, or `?` in user data.
-    public func inASCII() -> CellGrid { translated { $0 > 0x7e ? Glyphs.ascii(for: $0) : $0 } }
 
     /// Every cell with one narrow sign; of a letter with marks the letter.
     private func translated(_ glyph: (UInt32) -> UInt32) -> CellGrid {

@@ -19,15 +19,11 @@ public struct ConcreteStyle: Hashable, Sendable {
 }
 
 extension RGB {
-    /// The nearest colour of the terminal's palette, by distance in Oklab. For 256 only the fixed part (16...255) is used, since
-    /// people redefine the first sixteen; for 16 and 8 the usual xterm values are assumed. nil for `.trueColor` and `.mono`.
-    public func quantised(to depth: ColorDepth) -> UInt8? {
-        switch depth {
-        case .trueColor, .mono: nil
-        case .indexed256: Oklab.nearest(to: self, in: Oklab.palette256, first: 16)
-        case .ansi16: Oklab.nearest(to: self, in: Oklab.palette16, first: 0)
-        case .ansi8: Oklab.nearest(to: self, in: Oklab.palette8, first: 0)
-        }
+    /// The nearest of 256 colours, by distance in Oklab. Only the fixed part (16...255) is used, since people redefine
+    /// the first sixteen.
+    var nearestIndex: UInt8 {
+        let distances = Oklab.palette256.map(Oklab(self).distance(to:))
+        return UInt8(distances.firstIndex(of: distances.min()!)!) + 16
     }
 
     /// From 1, the same, to 21, black on white. (WCAG 2.1, 1.4.3)
@@ -57,7 +53,7 @@ extension RGB {
     ]
 
     /// The nearest lightness of the same hue that can be read as text on this background, in a terminal of this depth.
-    func legible(on background: RGB, depth: ColorDepth = .trueColor, contrast least: Double = textContrast) -> RGB {
+    func legible(on background: RGB, depth: ColorDepth, contrast least: Double = textContrast) -> RGB {
         func isReadable(_ color: RGB) -> Bool { color.shown(in: depth).contrast(with: background) >= least }
         if isReadable(self) { return self }
         let end: RGB = background.shade == .dark ? .white : .black, steps = 32
@@ -69,7 +65,7 @@ extension RGB {
     }
 
     func shown(in depth: ColorDepth) -> RGB {
-        depth == .indexed256 ? Oklab.palette256[Int(quantised(to: depth)!) - 16].rgb : self
+        depth == .indexed256 ? Oklab.palette256[Int(nearestIndex) - 16].rgb : self
     }
 }
 
@@ -104,14 +100,9 @@ extension Oklab {
 
     private func cube(_ x: Double) -> Double { x * x * x }
 
-    private func distance(to other: Oklab) -> Double {
+    fileprivate func distance(to other: Oklab) -> Double {
         // Lightness counts twice: on a terminal, losing the step between text and background hurts most.
         2 * (l - other.l) * (l - other.l) + (a - other.a) * (a - other.a) + (b - other.b) * (b - other.b)
-    }
-
-    static func nearest(to rgb: RGB, in palette: [Oklab], first: UInt8) -> UInt8 {
-        let wanted = Oklab(rgb), distances = palette.map(wanted.distance(to:))
-        return UInt8(distances.firstIndex(of: distances.min()!)!) + first
     }
 
     /// n-th root by Newton's method, for 0...1; 40 steps reach the last bit from 1.
@@ -153,8 +144,4 @@ extension Oklab {
         for step in 0..<24 { let v = UInt8(8 + 10 * step); colours.append(Oklab(RGB(v, v, v))) }
         return colours
     }()
-
-    static let palette16: [Oklab] = RGB.xterm.map { Oklab($0) }
-
-    static let palette8 = Array(palette16.prefix(8))
 }

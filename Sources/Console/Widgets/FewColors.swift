@@ -51,7 +51,6 @@ extension Theme {
         switch color.kind {
         case .slot(let slot): [.faint, .border].contains(slot)
         case .gradient(let gradient, let step): gradient == .age && step >= 50
-        case .terminalDefault, .rgb: false
         }
     }
 
@@ -62,8 +61,7 @@ extension Theme {
         case .gradient(.latency, let step): step < 34 ? Inks.good : step < 67 ? Inks.caution : Inks.alarm
         case .gradient(.lag, let step): step < 34 ? [] : step < 67 ? Inks.caution : Inks.alarm
         case .gradient(.load, _), .gradient(.heat, _): Inks.calm
-        case .gradient(.age, _), .terminalDefault: []
-        case .rgb(let rgb): rgb.isGrey ? [] : [rgb.quantised(to: .ansi8)!]
+        case .gradient(.age, _): []
         }
     }
 
@@ -85,7 +83,6 @@ extension Theme {
         switch color.kind {
         case .gradient: true
         case .slot(let slot): [.series1, .series2].contains(slot)
-        case .terminalDefault, .rgb: false
         }
     }
 }
@@ -117,13 +114,5 @@ extension TerminalColors {
             }
         }
         return nil
-    }
-}
-
-extension RGB {
-    /// Whether no hue is seen in it.
-    fileprivate var isGrey: Bool {
-        let colour = Oklab(self)
-        return colour.a * colour.a + colour.b * colour.b < 0.05 * 0.05
     }
 }

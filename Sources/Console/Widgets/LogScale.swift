@@ -48,9 +48,14 @@ package struct LogScale: Hashable, Sendable {
         return labels
     }
 
-    /// `0.3 ms`, `10 ms`, `3 s`.
-    package static func text(of time: Int) -> String {
-        time < 1_000 ? "0.\(time / 100) ms" : time < 1_000_000 ? "\(time / 1_000) ms" : "\(time / 1_000_000) s"
+    /// `0.3 ms`, `10 ms`, `2.5 s`, `3 s`.
+    package static func text(of microseconds: Int) -> String {
+        switch microseconds {
+        case ..<1_000: "0.\(microseconds / 100) ms"
+        case ..<1_000_000: "\(microseconds / 1_000) ms"
+        case _ where microseconds % 1_000_000 == 0: "\(microseconds / 1_000_000) s"
+        default: "\(microseconds / 1_000_000).\(microseconds / 100_000 % 10) s"
+        }
     }
 
     /// The base is 2. It is linear between powers, which is exact enough for rows and the same on every machine.

@@ -6,7 +6,7 @@ extension Theme {
     func concreteWithManyColors(_ style: Style, depth: ColorDepth, on terminal: TerminalColors) -> ConcreteStyle {
         func concrete(_ rgb: RGB?) -> TerminalColor {
             guard let rgb else { return .terminalDefault }
-            return depth == .trueColor ? .rgb(rgb) : .indexed(rgb.quantised(to: depth)!)
+            return depth == .trueColor ? .rgb(rgb) : .indexed(rgb.nearestIndex)
         }
         let background = resolve(style.background, depth: depth, on: terminal)
         let page = background?.shown(in: depth) ?? terminal.page(for: self)
@@ -43,7 +43,6 @@ extension Theme {
         switch color.kind {
         case .slot(let slot): slot != .border
         case .gradient(let gradient, _): gradient != .load && gradient != .heat
-        case .terminalDefault, .rgb: true
         }
     }
 }

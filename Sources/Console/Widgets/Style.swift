@@ -56,13 +56,10 @@ public enum Gradient: UInt8, CaseIterable, Hashable, Sendable {
 
 /// A colour as views use it: a meaning, not a value. Resolved by `Theme`.
 public struct Color: Hashable, Sendable {
-    /// Tag in the top byte (0 terminal default, 1 slot, 2 gradient, 3 RGB), payload below.
+    /// Tag in the top byte (1 slot, 2 gradient), payload below.
     public var raw: UInt32
 
     @inlinable init(raw: UInt32) { self.raw = raw }
-
-    /// Whatever the terminal has: used for text on no particular background.
-    public static let terminalDefault = Color(raw: 0)
 
     public static func slot(_ slot: Slot) -> Color { Color(raw: 1 << 24 | UInt32(slot.rawValue)) }
 
@@ -71,23 +68,15 @@ public struct Color: Hashable, Sendable {
         Color(raw: 2 << 24 | UInt32(gradient.rawValue) << 8 | UInt32(min(100, max(0, step))))
     }
 
-    public static func rgb(_ rgb: RGB) -> Color {
-        Color(raw: 3 << 24 | UInt32(rgb.red) << 16 | UInt32(rgb.green) << 8 | UInt32(rgb.blue))
-    }
-
     public enum Kind: Hashable, Sendable {
-        case terminalDefault
         case slot(Slot)
         case gradient(Gradient, step: Int)
-        case rgb(RGB)
     }
 
     public var kind: Kind {
         switch raw >> 24 {
         case 1: .slot(Slot(rawValue: UInt8(raw & 0xff))!)
-        case 2: .gradient(Gradient(rawValue: UInt8(raw >> 8 & 0xff))!, step: Int(raw & 0xff))
-        case 3: .rgb(RGB(UInt8(raw >> 16 & 0xff), UInt8(raw >> 8 & 0xff), UInt8(raw & 0xff)))
-        default: .terminalDefault
+        default: .gradient(Gradient(rawValue: UInt8(raw >> 8 & 0xff))!, step: Int(raw & 0xff))
         }
     }
 }
@@ -99,7 +88,6 @@ public struct Attributes: OptionSet, Hashable, Sendable {
 
     public static let bold = Attributes(rawValue: 1)
     public static let dim = Attributes(rawValue: 2)
-    public static let italic = Attributes(rawValue: 4)
     public static let underline = Attributes(rawValue: 8)
     public static let reverse = Attributes(rawValue: 16)
 }

@@ -63,20 +63,14 @@ extension Theme {
 
     public func resolve(_ color: Color) -> RGB? {
         switch color.kind {
-        case .terminalDefault: nil
         case .slot(let slot): resolve(slot)
         case .gradient(let gradient, let step): gradients[Int(gradient.rawValue)][step]
-        case .rgb(let rgb): rgb
         }
     }
 
-    /// A style for a terminal of this depth. It costs a search in the palette, so the backend keeps the result.
-    public func concrete(_ style: Style, depth: ColorDepth) -> ConcreteStyle {
-        concrete(style, depth: depth, on: TerminalColors())
-    }
-
-    /// A style for a terminal that has these colours of its own.
-    package func concrete(_ style: Style, depth: ColorDepth, on terminal: TerminalColors) -> ConcreteStyle {
+    /// A style for a terminal of this depth that has these colours of its own. It costs a search in the palette, so the
+    /// backend keeps the result.
+    package func concrete(_ style: Style, depth: ColorDepth, on terminal: TerminalColors = .init()) -> ConcreteStyle {
         var result: ConcreteStyle
         switch depth {
         case .trueColor, .indexed256: return concreteWithManyColors(style, depth: depth, on: terminal)

@@ -288,7 +288,7 @@ private enum KeyboardImages {
             case .mouse(let event): screen.perform(.mouse(event))
             case .paste(let text): screen.perform(.paste(text))
             case .refusedPaste(let reason): screen.perform(.refusedPaste(reason))
-            case .focused(let has): screen.perform(.focused(has))
+            case .focused: screen.perform(.tick)
             case .privateMode: break
             }
         }

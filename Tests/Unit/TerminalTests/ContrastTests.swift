@@ -30,7 +30,7 @@ private final class CellRecorder: CellSink {
     /// All but lines and the cells of heat maps, which are not text.
     private static let inks: [Color] = {
         let slots = Slot.allCases.filter { !(pages + [.border]).contains($0) }
-        var inks: [Color] = slots.map(Color.slot) + [.terminalDefault]
+        var inks: [Color] = slots.map(Color.slot)
         for gradient in [Gradient.latency, .lag, .age] { inks += [0, 25, 50, 75, 100].map { .gradient(gradient, $0) } }
         return inks
     }()
@@ -43,7 +43,7 @@ private final class CellRecorder: CellSink {
     private func cells(_ styles: [Style], _ theme: Theme, _ depth: ColorDepth, _ known: TerminalColors) -> [qd_cell] {
         var grid = CellGrid(size: Size(columns: 1, rows: styles.count))
         let recorder = CellRecorder()
-        var renderer = Renderer(depth: depth, isASCII: false)
+        var renderer = Renderer(depth: depth)
         grid.set(0, 0, character: "x", width: 1, style: styles[0])
         renderer.show(grid, theme: theme, on: recorder)
         renderer.follow(known)

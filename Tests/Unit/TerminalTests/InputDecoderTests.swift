@@ -134,7 +134,8 @@ private func key(_ kind: Int, _ modifiers: Int = 0) -> InputDecoder.Raw { .key(U
         for _ in 0...InputDecoder.pasteLimitBytes / 4 { decoder.feed(.character(0x1f600), into: &events) }
         decoder.feed(report(QD_REPORT_PASTE_END), into: &events)
         #expect(events == [.refusedPaste("it is over 2 MiB")])
-        #expect(!decoder.isInsideSequence)
+        decoder.feed(text("x"), into: &events)
+        #expect(events.dropFirst() == [.key(KeyPress("x"))])
     }
 
     @Test func focusReportsAreRead() {
@@ -144,5 +145,13 @@ private func key(_ kind: Int, _ modifiers: Int = 0) -> InputDecoder.Raw { .key(U
     @Test func answerAboutAPrivateModeIsRead() {
         #expect(decode([report(QD_REPORT_PRIVATE)] + text("2026;2$y")) == [.privateMode(2026, state: 2)])
         #expect(decode([report(QD_REPORT_PRIVATE)] + text("62;22c") + text("a")) == [.key(KeyPress("a"))])
+    }
+}
+
+extension InputDecoder {
+    /// Feeds all that one read gave, and the pause after it.
+    mutating func feed(_ all: some Sequence<Raw>, into events: inout [TerminalEvent]) {
+        for raw in all { feed(raw, into: &events) }
+        feed(.pause, into: &events)
     }
 }

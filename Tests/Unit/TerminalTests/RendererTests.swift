@@ -52,18 +52,18 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
 @Suite struct RendererTests {
     @Test func firstFrameSendsEverythingAndTheSameFrameNothing() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .trueColor, isASCII: false)
+        var renderer = Renderer(depth: .trueColor)
         renderer.show(grid(["hello", "wörld"]), theme: .quarterdeckDark, on: sink)
         #expect(sink.columnsWritten == 80)
         #expect(sink.flushes == 1)
-        let again = renderer.show(grid(["hello", "wörld"]), theme: .quarterdeckDark, on: sink)
-        #expect(again == Renderer.Statistics())
+        renderer.show(grid(["hello", "wörld"]), theme: .quarterdeckDark, on: sink)
+        #expect(sink.columnsWritten == 80)
         #expect(sink.flushes == 1)
     }
 
     @Test func onlyChangedCellsAreSent() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .trueColor, isASCII: false)
+        var renderer = Renderer(depth: .trueColor)
         renderer.show(grid(["hello", "world"]), theme: .quarterdeckDark, on: sink)
         sink.columnsWritten = 0
         renderer.show(grid(["hello", "wOrld"]), theme: .quarterdeckDark, on: sink)
@@ -73,7 +73,7 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
 
     @Test func movedCursorAloneIsAFrame() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .trueColor, isASCII: false)
+        var renderer = Renderer(depth: .trueColor)
         var screen = grid(["x"])
         renderer.show(screen, theme: .quarterdeckDark, on: sink)
         screen.cursor = Position(column: 1, row: 0)
@@ -84,7 +84,7 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
 
     @Test func wideCharactersReplacedByNarrowOnesAndBackLeaveNoHalves() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .trueColor, isASCII: false)
+        var renderer = Renderer(depth: .trueColor)
         for line in ["a漢字b", "abcdef", "漢abc字", "ab漢字", "e\u{301}x漢", "漢字漢字"] {
             renderer.show(grid([line]), theme: .quarterdeckDark, on: sink)
             #expect(sink.lines[0].trimmingTail == line)
@@ -93,7 +93,7 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
 
     @Test func invalidateSendsEverythingAgain() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .trueColor, isASCII: false)
+        var renderer = Renderer(depth: .trueColor)
         renderer.show(grid(["x"]), theme: .quarterdeckDark, on: sink)
         renderer.invalidate()
         sink.columnsWritten = 0
@@ -104,8 +104,8 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
 
     @Test func asciiScreenHasOnlyAscii() {
         let sink = FakeSink(size)
-        var renderer = Renderer(depth: .mono, isASCII: true)
-        renderer.show(grid(["┏━ ♛ 漢 é █"]), theme: .quarterdeckDark, on: sink)
+        var renderer = Renderer(depth: .mono)
+        renderer.show(grid(["┏━ ♛ 漢 é █"]).shown(in: .ascii), theme: .quarterdeckDark, on: sink)
         #expect(sink.lines.allSatisfy { $0.unicodeScalars.allSatisfy { $0.value < 0x7f } })
         #expect(sink.colors == [-1])
     }
@@ -118,7 +118,7 @@ private func grid(_ lines: [String], _ style: Style = .plain) -> CellGrid {
                 return Int(state >> 33) % bound
             }
             let sink = FakeSink(size)
-            var renderer = Renderer(depth: .indexed256, isASCII: false)
+            var renderer = Renderer(depth: .indexed256)
             let alphabet: [Character] = ["a", "b", " ", "漢", "字", "e\u{301}", "♛"]
             var screen = CellGrid(size: size)
             for _ in 0..<60 {

@@ -241,7 +241,7 @@ import Testing
         #expect(session.model.link(members[0], members[1]) == .cut)
         #expect(session.model.link(members[1], members[0]) == .open(roundTripMicroseconds: nil))
         #expect(session.model.link(members[4], members[3]) == .cut)
-        #expect(session.model.link(members[3], members[2]) == .worse(WireFault(delayMilliseconds: 15, lossPercent: 2), roundTripMicroseconds: nil))
+        #expect(session.model.link(members[3], members[2]) == .worse(WireFault(delayMilliseconds: 15, lossPercent: 2)))
         // n3 or n4 reach all but n5; n1 and n2 do not hear each other.
         #expect(session.model.quorumFacts() == QuorumFacts(voters: 5, working: 4))
         #expect(!session.model.quorumFacts(with: [.partition([[ids[0], ids[1]], [ids[2], ids[3]]])]).holds)

@@ -54,7 +54,9 @@ import Testing
 
     private static func select(_ name: String, _ session: inout Session) {
         session.press(KeyPress("g"))
-        for _ in 0..<10 where session.model.screens[ClustersScreen.self].selected != name { session.press(KeyPress("j")) }
+        for _ in 0..<10 where session.model.screens[ClustersScreen.self].list.selected != name {
+            session.press(KeyPress("j"))
+        }
     }
 
     @Test(arguments: GoldenTests.sizes) func thePageIsAsRecorded(size: Size) {
@@ -133,7 +135,7 @@ import Testing
         var session = Self.session()
         session.press(KeyPress("/"))
         session.type("10.9")
-        #expect(session.model.screens[ClustersScreen.self].selected == "old-lab")
+        #expect(session.model.screens[ClustersScreen.self].list.selected == "old-lab")
         #expect(!session.screen.contains("remote"))
         session.press(KeyPress(.escape))
         #expect(session.screen.contains("remote"))

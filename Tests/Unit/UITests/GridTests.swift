@@ -178,17 +178,15 @@ import Testing
 
 @Suite struct ThemeTests {
     @Test func quantisingKeepsColoursOfThePalette() {
-        #expect(RGB(255, 0, 0).quantised(to: .indexed256) == 196)
-        #expect(RGB(0, 0, 0).quantised(to: .indexed256) == 16)
-        #expect(RGB(255, 255, 255).quantised(to: .indexed256) == 231)
-        #expect(RGB(205, 0, 0).quantised(to: .ansi8) == 1)
-        #expect(RGB(0, 255, 0).quantised(to: .ansi16) == 10)
+        #expect(RGB(255, 0, 0).nearestIndex == 196)
+        #expect(RGB(0, 0, 0).nearestIndex == 16)
+        #expect(RGB(255, 255, 255).nearestIndex == 231)
         // Every fixed colour of the 256 palette is its own nearest, or an equal twin.
         let levels: [UInt8] = [0, 95, 135, 175, 215, 255]
         for (r, red) in levels.enumerated() {
             for (g, green) in levels.enumerated() {
                 for (b, blue) in levels.enumerated() {
-                    #expect(Int(RGB(red, green, blue).quantised(to: .indexed256)!) == 16 + 36 * r + 6 * g + b)
+                    #expect(Int(RGB(red, green, blue).nearestIndex) == 16 + 36 * r + 6 * g + b)
                 }
             }
         }

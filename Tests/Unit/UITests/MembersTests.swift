@@ -357,7 +357,8 @@ extension Session {
                 let body = ScreenLayout(Size(columns: columns, rows: rows)).body
                 for members in [0, 1, 3, 5, 7, 9] {
                     for lines in [1, 2, 5, 12, 40] {
-                        let panels = MembersLayout(body: body, members: members, bench: lines).panels.filter { !$0.isEmpty }
+                        let layout = MembersLayout(body: body, members: members, bench: lines)
+                        let panels = [layout.bench, layout.table, layout.detail, layout.events].filter { !$0.isEmpty }
                         let note = "\(columns)x\(rows), \(members) members, \(lines) lines"
                         #expect(panels.reduce(0) { $0 + $1.columns * $1.rows } == body.columns * body.rows, "\(note)")
                         #expect(panels.allSatisfy { $0.rows >= 3 && $0.columns >= 20 && $0.intersection(body) == $0 }, "\(note)")

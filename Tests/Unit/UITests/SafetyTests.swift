@@ -14,7 +14,7 @@ import Testing
         switch Int.random(in: 0..<20, using: &random) {
         case 0: .mouse(MouseEvent(kind: [.leftPress, .wheelUp, .wheelDown, .release].randomElement(using: &random)!, position: Position(column: Int.random(in: -2..<size.columns + 5, using: &random), row: Int.random(in: -2..<size.rows + 5, using: &random))))
         case 1: .paste(["/app/", "y", "text\nmore", "日本", "\u{1b}[2J"].randomElement(using: &random)!)
-        case 2: .focused(Bool.random(using: &random))
+        case 2: Bool.random(using: &random) ? .tick : .animate
         case 3: .tick
         default: .key(everyKey.randomElement(using: &random)!)
         }

@@ -11,7 +11,7 @@ extension Session {
     func checkSelections(takenBy key: KeyPress) {
         guard model.overlay == nil, model.isSettled, !model.isTooSmall,
             let entry = Catalogue.entry(for: key, in: model.contexts), entry.changes, entry.context.screen != nil,
-            model.shownScreen.keyboard(in: model) == .commands, entry.obstacle(in: model) == nil
+            model.seenScreen.keyboard == .commands, entry.obstacle(in: model) == nil
         else { return }
         // Without a choice the key does not take the selection, and the footer names its target.
         if entry.verb.takesNode, model.chosenMember == nil { return }

@@ -49,10 +49,8 @@ extension CellGrid {
 extension Color {
     var name: String {
         switch kind {
-        case .terminalDefault: "default"
         case .slot(let slot): slot.name
         case .gradient(let gradient, let step): "\(gradient.name)(\(step))"
-        case .rgb(let rgb): "\(rgb)"
         }
     }
 }

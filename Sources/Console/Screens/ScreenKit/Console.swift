@@ -74,10 +74,7 @@ package struct LessonSheet: Hashable, Sendable {
     /// The first row that is shown.
     package var scroll = 0
 
-    package init(isFolded: Bool = false, scroll: Int = 0) {
-        self.isFolded = isFolded
-        self.scroll = scroll
-    }
+    package init(isFolded: Bool = false) { self.isFolded = isFolded }
 }
 
 /// The result of the last action, in the row above the hints.

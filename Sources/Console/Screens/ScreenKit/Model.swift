@@ -10,7 +10,6 @@ public struct Model: Sendable {
     public package(set) var theme: Theme
     /// Names the palette offers; set by the app from the files it found.
     public var themeNames: [String] = [Theme.quarterdeckDark.name]
-    package var isFocused = true
     /// False: streams have changed the world, and the screen has not derived its lists and figures from it yet.
     package var isSettled = true
     package var paletteHistory: [String] = []
@@ -44,18 +43,21 @@ public struct Model: Sendable {
     /// `.tick` then. The clock of the header counts, so this is at most a second away; unfocused terminals tick as rarely.
     public var nextDeadline: Moment? {
         var due = now.later(by: .milliseconds(1_000 - ((now.milliseconds % 1_000) + 1_000) % 1_000))
-        if let wanted = shownScreen.due(in: self) { due = min(due, wanted) }
+        if let wanted = seenScreen.due { due = min(due, wanted) }
         if let pause = console.typingPauseAt { due = min(due, pause) }
         return max(due, now.later(by: .milliseconds(1)))
     }
 
     /// The real time between two `.animate` actions, which the runtime sends while `isAnimated` is true.
     package static let animationMilliseconds: Int64 = 50
-    package var isAnimated: Bool { shownScreen.isAnimated(in: self) }
+    package var isAnimated: Bool { seenScreen.isAnimated }
 }
 
 extension Model: ConsoleUser {
     package var shownScreen: any Screen.Type { frame.screen(console.screen) }
+
+    /// The same with its state, for questions that change nothing.
+    package var seenScreen: any Screen { shownScreen.seen(in: self) }
 
     /// Shows another screen. Returns false if it cannot be shown, and nothing may be done in it.
     @discardableResult

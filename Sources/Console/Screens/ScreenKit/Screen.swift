@@ -96,6 +96,7 @@ package protocol Screen: ConsoleUser, ActionHost {
 
 extension Screen {
     package static var mainPanel: Panel { panels[0] }
+    package static var contexts: [Context] { [Context(screen: id)] }
     package static var lists: [Panel: PanelList<Self>] { [:] }
     package static func hears(_ event: DataEvent) -> Bool { false }
     package static var runsUnseen: Bool { false }
@@ -168,27 +169,16 @@ extension Screen {
             screen.fitLists()
         }
     }
-    package static func isAnimated(in model: Model) -> Bool { seen(in: model).isAnimated }
     package static func animate(in model: inout Model) { act(in: &model) { $0.animate() } }
-    package static func due(in model: Model) -> Moment? { seen(in: model).due }
-    package static func awaited(by verb: Verb, in model: Model) -> String? { seen(in: model).awaited(by: verb) }
-    package static func subject(of verb: Verb, in model: Model) -> Key? { seen(in: model).subject(of: verb) }
-    package static func keyboard(in model: Model) -> KeyboardUse { seen(in: model).keyboard }
-    package static func activeContexts(in model: Model) -> [Context] { seen(in: model).activeContexts }
-    package static func sentence(in model: Model) -> Sentence { seen(in: model).sentenceWithFilter }
     package static func typedPath(separator: UInt8?, in model: Model) -> String? {
         let screen = seen(in: model)
         return screen.pathInFilter(separator: separator) ?? screen.typedPath
-    }
-    package static func selectedPlace(in model: Model) -> Rect {
-        seen(in: model).list(model.panel)?.selectedPlace ?? .empty
     }
     /// The panels that Tab goes through.
     package static func focusOrder(in model: Model) -> [Panel] {
         let screen = seen(in: model)
         return panels.filter { $0 == screen.panel || screen.canFocus($0) }
     }
-    package static func hints(in model: Model) -> (Verb) -> String? { seen(in: model).hint(of:) }
     package static func draw(_ model: Model, _ canvas: inout Canvas, _ body: Rect) {
         let screen = seen(in: model)
         if canvas.buttons != nil {
@@ -197,9 +187,6 @@ extension Screen {
         screen.draw(&canvas, body)
     }
 }
-
-/// The state of a screen that keeps nothing of its own.
-struct Nothing: Sendable {}
 
 /// The states of the screens, each under its type.
 package struct ScreenStates: Sendable {

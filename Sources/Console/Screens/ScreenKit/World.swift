@@ -129,7 +129,6 @@ extension ClusterReader {
     package var now: Moment { world.now }
     package var timeZone: ZoneRules { world.timeZone }
     package var ctlCommand: String { world.ctlCommand }
-    package var glyphs: GlyphSet { world.glyphs }
     package var isReadOnly: Bool { world.isReadOnly }
     package var cluster: ClusterState { world.cluster }
     package var hasClusterData: Bool { world.hasClusterData }

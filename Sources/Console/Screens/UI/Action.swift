@@ -9,8 +9,6 @@ public enum Action: Sendable {
     /// A paste that did not arrive whole, with the reason.
     case refusedPaste(String)
     case resized(Size)
-    /// The terminal window got or lost the focus.
-    case focused(Bool)
     /// Time passed: at least once a second for the clock, and when `Model.nextDeadline` is due.
     case tick
     /// The next picture of an animation is due. It does not depend on the clock, which a paused recording stops.

@@ -12,7 +12,7 @@ extension Model {
         wide.resize(to: Size(columns: Self.copiedColumns, rows: max(36, size.rows)))
         (wide.isEnlarged, wide.console.toast) = (true, nil)
         wide.settle()
-        let place = wide.shownScreen.selectedPlace(in: wide)
+        let place = wide.seenScreen.list(wide.panel)?.selectedPlace ?? .empty
         let grid = drawing(of: wide)
         let lines = (place.row..<place.endRow).map { row in
             let text = grid.text(row: row, from: place.column, to: place.endColumn)

@@ -27,15 +27,15 @@ extension Model {
     /// place, and one that cannot work just now is greyed there.
     func footerKeys(in rect: Rect) -> [FooterKey] {
         let scope = ActionScope(self)
-        let ownHint = shownScreen.hints(in: self)
+        let shown = seenScreen
         var keys: [(key: FooterKey, isUrgent: Bool)] = []
         let isWide = rect.columns >= 110
         func rank(_ entry: CatalogueEntry) -> Int {
             // A wide footer names the change that U undoes. That text varies, so only H follows it.
-            isWide && entry.isUndo ? 98 : entry.verb == .enlarge && ownHint(.enlarge) != nil ? 11 : entry.rank
+            isWide && entry.isUndo ? 98 : entry.verb == .enlarge && shown.hint(of: .enlarge) != nil ? 11 : entry.rank
         }
         for (entry, _) in activeEntries.map({ ($0, rank($0)) }).sorted(by: { $0.1 < $1.1 }) {
-            var own = entry.context == .everywhere && entry.hint == nil ? nil : ownHint(entry.verb)
+            var own = entry.context == .everywhere && entry.hint == nil ? nil : shown.hint(of: entry.verb)
             if isWide, entry.isUndo { own = console.undo.last?.action(nameColumns: 28) }
             if entry.verb == .slowMotion, timeMode != .normal { own = timeMode == .slow ? "normal" : "slow" }
             guard let usual = usualHint(of: entry, isWide: isWide) ?? own, own != "" else { continue }

@@ -51,7 +51,7 @@ private func draw(_ model: Model, _ canvas: inout Canvas) {
 }
 
 extension Model {
-    var headline: Sentence { world.lag.sentence ?? typeAheadSentence ?? shownScreen.sentence(in: self) }
+    var headline: Sentence { world.lag.sentence ?? typeAheadSentence ?? seenScreen.sentenceWithFilter }
 
     /// A lesson without a panel has its one line there.
     var needsSecondLine: Bool {

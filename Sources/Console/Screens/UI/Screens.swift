@@ -51,7 +51,6 @@ extension Model {
         next.timeZone = timeZone
         next.world.ctlCommand = ctlCommand
         next.world.programCommand = world.programCommand
-        next.isFocused = isFocused
         next.paletteHistory = paletteHistory
         next.screens[ClustersScreen.self].clusters = screens[ClustersScreen.self].clusters
         return next

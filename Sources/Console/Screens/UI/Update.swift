@@ -27,7 +27,6 @@ public func update(_ model: inout Model, _ action: Action, at now: Moment) -> [C
     case .paste(let text): model.take(.paste(text))
     case .refusedPaste(let reason): model.say("nothing was pasted: \(reason) · v in Keys opens $EDITOR", .warn)
     case .resized(let size): model.resize(to: size)
-    case .focused(let isFocused): model.isFocused = isFocused
     case .tick: break
     case .animate: model.shownScreen.animate(in: &model)
     case .data(let event): model.receive(event)
@@ -161,7 +160,7 @@ extension Model {
     }
 
     var contexts: [Context] {
-        let own = shownScreen.activeContexts(in: self)
+        let own = seenScreen.activeContexts
         let offersCourse = cluster.kind == .playground && cluster.isGuest != true && replay == nil && own != [.editor]
         return (replay != nil ? [.replay] : recorded != nil ? [.recorded] : []) + own + (world.lesson != nil ? [.lesson] : offersCourse ? [.course] : [])
     }

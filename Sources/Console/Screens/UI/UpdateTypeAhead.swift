@@ -11,7 +11,7 @@ extension Model {
     private static let reactionTime: TimeSpan = .milliseconds(250)
 
     private var keyboard: KeyboardUse {
-        overlay.map { $0.isWaiting ? .waiting : .text } ?? shownScreen.keyboard(in: self)
+        overlay.map { $0.isWaiting ? .waiting : .text } ?? seenScreen.keyboard
     }
 
     mutating func take(_ input: TypeAhead.Input) {
@@ -70,9 +70,9 @@ extension Model {
     /// Returns true if the action must wait for data. It has the keyboard from now on.
     mutating func awaitData(for entry: CatalogueEntry) -> Bool {
         guard entry.verb.mayWait, !entry.changes || readOnlyObstacle == nil,
-            let what = shownScreen.awaited(by: entry.verb, in: self)
+            let what = seenScreen.awaited(by: entry.verb)
         else { return false }
-        let subject = shownScreen.subject(of: entry.verb, in: self)
+        let subject = seenScreen.subject(of: entry.verb)
         console.typeAhead = TypeAhead(.data(TypeAhead.Action(entry, in: console, subject: subject, awaited: what)))
         return true
     }
@@ -102,8 +102,8 @@ extension Model {
         // A lesson can change the screen, and a refused login can open its form.
         guard overlay == nil, action.screen == screen else { return drop(after: entry, "the screen has changed") }
         if console.toast != action.toast, let refusal { return drop(after: entry, refusal) }
-        let subject = shownScreen.subject(of: entry.verb, in: self)
-        let awaited = shownScreen.awaited(by: entry.verb, in: self)
+        let subject = seenScreen.subject(of: entry.verb)
+        let awaited = seenScreen.awaited(by: entry.verb)
         guard action.subject == nil || subject == action.subject || subject == nil && awaited != nil else {
             return drop(after: entry, "the key is gone or no longer selected")
         }

@@ -75,7 +75,7 @@ struct WarningOracle {
         }
         if !model.faults.isEmpty { found.append(Warning(text: "a fault is on", causes: [.node, .outage, .quota])) }
         // All leases are renewed, or last for an hour, or end before they can be overdue.
-        if model.screen == .leases, let text = model.shownScreen.sentence(in: model).line.texts.first,
+        if model.screen == .leases, let text = model.seenScreen.sentenceWithFilter.line.texts.first,
             text.contains("not renewed")
         {
             found.append(Warning(text: text, causes: [.node, .outage]))

@@ -120,7 +120,8 @@ extension ChaosScreen {
 
     private func diskText(_ member: MemberState) -> (String, Slot) {
         let found = faults.reversed().lazy.compactMap { fault in if case .disk(member.id, let disk) = fault.fault { disk } else { nil } }.first
-        return found.map { (FaultText.cell($0), $0.isSlow ? .warn : .bad) } ?? (reason(against: .disk) == nil ? "ok" : "—", .dim)
+        guard let found else { return (reason(against: .disk) == nil ? "ok" : "—", .dim) }
+        return if case .slow = found { (FaultText.cell(found), .warn) } else { (FaultText.cell(found), .bad) }
     }
 
     private func clockText(_ member: MemberState) -> (String, Slot) {
@@ -286,8 +287,4 @@ extension ChaosScreen {
         lines.append([Span(facts, .dim)])
         return lines
     }
-}
-
-extension DiskFault {
-    package var isSlow: Bool { if case .slow = self { true } else { false } }
 }

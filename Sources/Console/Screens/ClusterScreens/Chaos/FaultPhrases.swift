@@ -207,7 +207,14 @@ extension Model {
             MenuItem(title: "scenario \(scenario.name)", detail: scenario.title, completion: "scenario \(scenario.name)",
                         obstacle: readOnlyObstacle ?? (runningScenario.map { "\($0.name) runs: stop it first" } ?? scenario.obstacle).map { Obstacle($0) }, changes: true) { $0.run(scenario: scenario.name) }
         }
-        return found.filter { Fuzzy.score("scenario \(typed)", $0.title) != nil }
+        func hasTypedLettersInOrder(_ item: MenuItem) -> Bool {
+            var rest = item.title.lowercased().makeIterator()
+            return "scenario \(typed)".lowercased().allSatisfy { letter in
+                while let next = rest.next() { if next == letter { return true } }
+                return false
+            }
+        }
+        return found.filter(hasTypedLettersInOrder)
             .map { $0.guessed(from: "scenario \(typed)") }.sorted { !$0.isGuess && $1.isGuess }
     }
 

@@ -16,7 +16,6 @@ struct ClientsScreen: Screen {
 
     static let id = ViewID.clients
     static let panels: [Panel] = [.programs, .programFacts, .programCalls]
-    static let contexts: [Context] = [.clients]
     static let initial = ClientsState()
     static let lists: [Panel: PanelList<ClientsScreen>] = [
         .programs: PanelList(\.state.list.cursor, hasFilter: true, resting: .marked, order: .sorted),

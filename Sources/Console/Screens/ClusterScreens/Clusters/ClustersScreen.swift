@@ -18,7 +18,6 @@ package struct ClustersScreen: Screen {
 
     package static let id = ViewID.clusters
     package static let panels: [Panel] = [.clusters]
-    package static let contexts: [Context] = [.clusters]
     package static let initial = ClustersState()
 
     // Also while another screen is shown: the palette offers them.
@@ -50,7 +49,7 @@ package struct ClustersScreen: Screen {
         (state.clusters ?? []).filter { state.list.cursor.passes([$0.name] + $0.endpoints) }
     }
 
-    var selectedCluster: NamedCluster? { state.clusters?.first { $0.name == state.selected } }
+    var selectedCluster: NamedCluster? { state.clusters?.first { $0.name == state.list.selected } }
 
     /// The console is connected to this cluster.
     func isShown(_ cluster: NamedCluster) -> Bool { self.cluster.kind == .attached && self.cluster.name == cluster.name && replay == nil }
@@ -73,7 +72,6 @@ package struct ClustersState: Hashable, Sendable {
     var failure: String?
     /// By name.
     package var list = ListPanel<String>()
-    package var selected: String? { list.selected }
 }
 
 extension Panel {

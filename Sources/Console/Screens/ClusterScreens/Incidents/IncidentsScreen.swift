@@ -12,7 +12,6 @@ struct IncidentsScreen: Screen {
 
     static let id = ViewID.incidents
     static let panels: [Panel] = [.incidents, .report]
-    static let contexts: [Context] = [.incidents]
     static let initial = IncidentsState()
     static let lists: [Panel: PanelList<IncidentsScreen>] = [.incidents: PanelList(\.state.list.cursor, head: 0, order: .reversible), .report: PanelList(\.state.page, head: 0)]
 

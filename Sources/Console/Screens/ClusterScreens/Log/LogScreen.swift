@@ -10,7 +10,6 @@ struct LogScreen: Screen {
 
     static let id = ViewID.log
     static let panels: [Panel] = [.log]
-    static let contexts: [Context] = [.log]
     static let lists: [Panel: PanelList<LogScreen>] = [.log: PanelList(\.state.lines.cursor, head: 0, hasFilter: true, order: .reversible)]
     static let initial = LogState()
 

@@ -3,12 +3,11 @@ import QuarterdeckScreenKit
 import QuarterdeckWidgets
 
 extension LogScreen {
-    func listPart(of panel: Panel, _ inside: Rect) -> Rect { parts(inside).lines }
-
-    /// The filters and the lines.
-    func parts(_ inside: Rect) -> (chips: Rect, lines: Rect) {
+    /// The first row has the filters.
+    func listPart(of panel: Panel, _ inside: Rect) -> Rect {
         var lines = inside
-        return (lines.takeTop(1), lines)
+        _ = lines.takeTop(1)
+        return lines
     }
 
     /// Below a frozen log is the whole text of the selected line.
@@ -49,10 +48,12 @@ extension LogScreen {
         }
         var rest = body
         let list = rest.takeTop(places(body)[0].rect.rows)
-        let inside = drawList(&canvas, list, .log, title: [Span("Log", .title, .bold)], right: facts, keys: keys, hint: hint, table(lines.rows, body.content.columns))
-        let parts = parts(inside)
-        drawMarks(&canvas, parts.lines)
-        drawLogChips(&canvas, parts.chips)
+        var inside = drawList(
+            &canvas, list, .log, title: [Span("Log", .title, .bold)], right: facts, keys: keys, hint: hint,
+            table(lines.rows, body.content.columns))
+        let chips = inside.takeTop(1)
+        drawMarks(&canvas, inside)
+        drawLogChips(&canvas, chips)
         drawLogDetail(&canvas, rest)
     }
 

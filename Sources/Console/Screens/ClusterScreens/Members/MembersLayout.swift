@@ -8,8 +8,6 @@ struct MembersLayout: Hashable {
     var detail = Rect.empty
     var events = Rect.empty
 
-    var panels: [Rect] { [bench, table, detail, events] }
-
     private static let detailRows = 12
 
     /// - Parameter bench: the number of its lines. The other panels come first where there is little room.

@@ -12,7 +12,6 @@ struct MembersScreen: Screen {
 
     static let id = ViewID.members
     static let panels: [Panel] = [.memberTable, .bench]
-    static let contexts: [Context] = [.members]
     static let initial = MembersState()
     /// A repair continues while another screen is shown.
     static let runsUnseen = true

@@ -131,7 +131,9 @@ extension MembersScreen {
                 key: "b")
             row += 1
         }
-        if member.role == .learner, member.hasStarted, let share = caughtUpPercent(member), row < inside.endRow {
+        if member.role == .learner, member.hasStarted, let share = cluster.caughtUpPercent(member),
+            row < inside.endRow
+        {
             let left = state.learners[member.id]?.millisecondsLeft.map { " · \(Format.age(milliseconds: $0)) left" } ?? ""
             let ready = share >= CatchUp.readyPercent ? " · P promotes it" : " · promote at \(CatchUp.readyPercent)%"
             drawBar(&canvas, inside, row, "caught up", share, "\(Format.count(member.applied ?? 0))\(left)\(ready)", key: "P")

@@ -27,7 +27,8 @@ extension MembersScreen {
 
     /// The steps that Enter begins, in fewer rows.
     private var spaceSteps: [RepairStep] {
-        guard let procedure = SpaceForm(cluster, alsoFreesFiles: true).procedure(cluster, verdict) else { return [] }
+        let form = SpaceForm(cluster, alsoFreesFiles: true)
+        guard let procedure = try? form.procedure(cluster, verdict) else { return [] }
         let defragmented = procedure.steps.compactMap { if case .defragment(let id) = $0.job { id } else { nil } }
         return procedure.steps.compactMap { step in
             switch step.job {

@@ -38,10 +38,7 @@ struct SpaceForm: FormContent {
         return Revision(revision)
     }
 
-    /// nil: the fields do not have a revision.
-    func procedure(_ cluster: ClusterState, _ verdict: ClusterVerdict) -> Procedure? { try? checkedProcedure(cluster, verdict) }
-
-    private func checkedProcedure(_ cluster: ClusterState, _ verdict: ClusterVerdict) throws(Refusal) -> Procedure {
+    func procedure(_ cluster: ClusterState, _ verdict: ClusterVerdict) throws(Refusal) -> Procedure {
         var jobs: [Procedure.Job] = [.compact(try revision())]
         if alsoFreesFiles {
             // First of all, since no member is defragmented while another one is away.
@@ -61,7 +58,8 @@ struct SpaceForm: FormContent {
     }
 
     func notes(_ model: Model) -> [[Span]] {
-        guard let revision = try? revision(), let procedure = procedure(model.cluster, model.verdict) else { return [] }
+        guard let revision = try? revision(), let procedure = try? procedure(model.cluster, model.verdict)
+        else { return [] }
         let loss =
             "Lost for good: values that were overwritten or deleted before rev \(Format.count(revision)). Current values stay. Watches at older revisions must restart."
         var lines: [[Span]] = [[Span(loss, .text)], []]
@@ -94,7 +92,7 @@ struct SpaceForm: FormContent {
     }
 
     func submit(in model: inout Model) throws(Refusal) {
-        let procedure = try checkedProcedure(model.cluster, model.verdict)
+        let procedure = try procedure(model.cluster, model.verdict)
         MembersScreen.act(in: &model) { $0.begin(procedure) }
     }
 }

@@ -14,7 +14,6 @@ struct OverviewScreen: Screen {
 
     static let id = ViewID.overview
     static let panels: [Panel] = [.nodes, .course, .keyTree, .keyStream, .election, .limits, .events]
-    static let contexts: [Context] = [.overview]
     static let initial = OverviewState()
     static let keepsSecondLine = true
 

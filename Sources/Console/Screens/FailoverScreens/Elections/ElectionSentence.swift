@@ -101,7 +101,7 @@ extension ElectionsScreen {
     private var lastElectionLine: Sentence.Line? {
         guard let last = world.elections.elections.last(where: { $0.cause != .firstLeader }) else { return nil }
         let age = Format.age(world.elections.clock.since(last.end))
-        let change = "Last election \(age) ago: \(takeover(in: last))"
+        let change = "Last election \(age) ago: \(last.takeoverText(name(of:)))"
         let rest = last.isSlowed ? ", in slow motion." : ". " + last.outageText
         return Sentence.Line(tone: .neutral, texts: [change + rest, change + "."])
     }
@@ -122,8 +122,6 @@ extension ElectionsScreen {
     }
 
     private func isLatest(_ election: Election) -> Bool { election.number == world.elections.newest?.number }
-
-    private func takeover(in election: Election) -> String { election.takeoverText(name(of:)) }
 
     /// Why the winner won. nil: it was not simply the first.
     private func reason(for election: Election) -> String? {

@@ -15,7 +15,6 @@ struct ElectionsScreen: Screen {
     static let id = ViewID.elections
     static let panels: [Panel] = [.nodes, .timeline, .steps, .votes, .messages, .cost, .elections]
     static let mainPanel = Panel.elections
-    static let contexts: [Context] = [.elections]
     static let lists: [Panel: PanelList<ElectionsScreen>] = [
         .steps: PanelList(\.state.steps, head: 0, resting: .marked), .elections: PanelList(\.state.list.cursor, resting: .marked, order: .reversible),
         .nodes: PanelList(\.console.members.cursor, hasFoot: true, resting: .marked),

@@ -52,7 +52,7 @@ extension ElectionsScreen {
         if state.right != nil, rect.columns >= 78 { keys = [Span(replay == nil ? "space" : "Esc", .key, .bold), Span(" back to now", .dim)] }
         let recording = recordingPath.map { [Span("● recording \(Format.fittedTail($0, 30))", .bad)] }
         // The labels of a slowed election have the nodes' time, which does not pass evenly.
-        let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(Self.text(of: step.microseconds))"
+        let scale = centre?.isSlowed == true ? "nodes' clocks" : "1 column = \(LogScale.text(of: step.chartValue))"
         // The row of tabs leaves room for one fact, and the lower border has the legend.
         let isTab: Bool = layout.tabs.contains(.timeline)
         let facts: [Span] = recording ?? [Span(isTab && hasTimes ? title : scale, .dim)]
@@ -120,15 +120,6 @@ extension ElectionsScreen {
         if mode == .readOnly { return [Span("Elections are drawn here when they happen.", .dim)] }
         let move = [Span("L", .key, .bold), Span(" transfers leadership", .dim)]
         return cluster.kind == .attached ? move : [Span("K", .key, .bold), Span(" kills the leader  ", .dim)] + move
-    }
-
-    static func text(of microseconds: Int64) -> String {
-        switch microseconds {
-        case ..<1_000: "0.\(microseconds / 100) ms"
-        case ..<1_000_000: "\(microseconds / 1_000) ms"
-        case _ where microseconds % 1_000_000 == 0: "\(microseconds / 1_000_000) s"
-        default: "\(microseconds / 1_000_000).\(microseconds / 100_000 % 10) s"
-        }
     }
 
     // MARK: The axis

@@ -90,15 +90,11 @@ extension ElectionsScreen {
         case .stepTime: changeTime(.step)
         case .dropMessage: if let flight = selectedMessage?.flight { changeTime(.drop(flight)) }
         case .fireTimer: if let member = selectedMember { changeTime(.fireTimer(member.id)) }
-        case .writeEntry: if let member = selectedMember { write(through: member) }
+        case .writeEntry: if let member = selectedMember { send(WriteThrough(node: member.id, name: member.name)) }
         default: break
         }
         follow()
         if panel != .messages { panel = .nodes }
-    }
-
-    private mutating func write(through member: MemberState) {
-        send(WriteThrough(node: member.id, name: member.name))
     }
 }
 

@@ -13,7 +13,6 @@ struct LatencyScreen: Screen {
 
     static let id = ViewID.latency
     static let panels: [Panel] = [.heat, .parts, .members, .callers, .slow]
-    static let contexts: [Context] = [.latency]
     static let lists: [Panel: PanelList<LatencyScreen>] = [
         .callers: PanelList(\.state.callers.cursor, resting: .hidden, order: .reversible),
         .slow: PanelList(\.state.slow.cursor, hasFilter: true, order: .reversible),

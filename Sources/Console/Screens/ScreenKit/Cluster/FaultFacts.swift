@@ -10,7 +10,7 @@ package enum LinkState: Hashable {
     case none
     case down
     case cut
-    case worse(WireFault, roundTripMicroseconds: Int?)
+    case worse(WireFault)
     /// `roundTripMicroseconds` is known where one end leads.
     case open(roundTripMicroseconds: Int?)
 }
@@ -71,7 +71,7 @@ extension ClusterReader {
         if from.isCutOff || to.isCutOff { return .cut }
         if faults.contains(where: { $0.fault.cuts(from: from.id, to: to.id) }) { return .cut }
         let trip = roundTrip(from.id, to.id)
-        return wire(from.id, to.id).map { .worse($0, roundTripMicroseconds: trip) } ?? .open(roundTripMicroseconds: trip)
+        return wire(from.id, to.id).map { .worse($0) } ?? .open(roundTripMicroseconds: trip)
     }
 
     /// - Parameter extra: faults that are not on yet. The result is the quorum that they would leave.

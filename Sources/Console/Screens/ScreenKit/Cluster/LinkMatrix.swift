@@ -63,7 +63,7 @@ extension ClusterReader {
         case .none: return ("·", .ink(.faint))
         case .down: return (fitting(["down", "—"]), .ink(.faint))
         case .cut: return ("✕", .ink(.bad, .bold))
-        case .worse(let wire, _):
+        case .worse(let wire):
             let text = FaultText.cell(wire)
             return (fitting([text, String(text.prefix { $0 != " " }), "▲"]), .ink(.warn))
         case .open(let trip?):

@@ -27,7 +27,6 @@ extension ClusterReader {
     }
 
     package func lag(of member: MemberState) -> UInt64? { cluster.lag(of: member) }
-    package func caughtUpPercent(_ member: MemberState) -> Int? { cluster.caughtUpPercent(member) }
 
     /// The problem that Enter in the Overview leads to: it stops the clients, or concerns the selected member of an attached cluster. A playground's
     /// own faults are healed there.

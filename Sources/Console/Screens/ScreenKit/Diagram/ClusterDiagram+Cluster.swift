@@ -226,9 +226,9 @@ extension ClusterDiagram.Link {
         case (.cut, .cut): self = .cut
         case (.cut, _): self = .oneWay(from: a.id)
         case (_, .cut): self = .oneWay(from: b.id)
-        case (.worse(let there, _), .worse(let back, _)):
+        case (.worse(let there), .worse(let back)):
             self = .slow(Self.texts(of: there.delayMilliseconds >= back.delayMilliseconds ? there : back))
-        case (.worse(let wire, _), _), (_, .worse(let wire, _)): self = .slow(Self.texts(of: wire))
+        case (.worse(let wire), _), (_, .worse(let wire)): self = .slow(Self.texts(of: wire))
         case (.open(let trip), _): self = Self.measured(trip)
         }
     }

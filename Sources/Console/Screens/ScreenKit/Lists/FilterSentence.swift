@@ -3,7 +3,7 @@ import QuarterdeckWidgets
 
 extension Screen {
     /// The screen's sentence, with the mistake of a filter in its place, and the grammar while a filter is typed.
-    var sentenceWithFilter: Sentence {
+    package var sentenceWithFilter: Sentence {
         var sentence = sentence
         for cursor in ([panel] + Self.panels).compactMap(list) where cursor.showsFilter {
             guard let facts = cursor.filterFacts else { continue }

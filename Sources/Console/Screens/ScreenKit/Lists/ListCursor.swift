@@ -126,7 +126,7 @@ package struct ListCursor: Hashable, Sendable {
     }
 
     /// The place of the selected row on the screen, or of the visible lines of a page.
-    var selectedPlace: Rect {
+    package var selectedPlace: Rect {
         guard count > 0, !area.isEmpty else { return .empty }
         let line = line(max(0, selection - first(of: area.rows)), of: area.rows)
         return isPage ? area : Rect(column: area.column, row: area.row + line, columns: area.columns, rows: 1)

@@ -239,8 +239,10 @@ package struct Figure: Sendable {
         }
     }
 
-    package static func percent(from least: Double = 0) -> Figure {
-        Figure(accepted: "\(FaultText.number(least)) to 100 %", range: least...100) { decimal(($0.last == "%" ? String($0.dropLast()) : $0).trimmed) }
+    package static func percent() -> Figure {
+        Figure(accepted: "0 to 100 %", range: 0...100) {
+            decimal(($0.last == "%" ? String($0.dropLast()) : $0).trimmed)
+        }
     }
 
     /// `20000` or `20,000`. (`1,5` is not fifteen.)

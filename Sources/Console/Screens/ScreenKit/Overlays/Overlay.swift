@@ -42,12 +42,11 @@ extension ClusterReader {
     package func overlayColumns(_ wanted: Int) -> Int { isSmall ? size.columns : min(size.columns - 4, wanted) - 2 }
 
     /// A box in the middle of the screen.
-    /// - Parameter dims: everything behind it is dimmed. The terminal must then be sent the whole screen, twice.
-    package func overlayBox(_ canvas: inout Canvas, columns: Int, rows: Int, title: String, right: [Span] = [], dims: Bool = true) -> Rect {
+    package func overlayBox(_ canvas: inout Canvas, columns: Int, rows: Int, title: String, right: [Span]) -> Rect {
         // In a small window only the header stays visible, since it names the cluster. The borders are outside of the screen.
         var rect = Rect(column: -1, row: 1, columns: size.columns + 2, rows: size.rows)
         if !isSmall {
-            if dims { canvas.quiet(Rect(column: 0, row: 1, columns: size.columns, rows: size.rows - 1)) }
+            canvas.quiet(Rect(column: 0, row: 1, columns: size.columns, rows: size.rows - 1))
             let width = min(size.columns - 4, columns), height = min(size.rows - 4, rows)
             rect = Rect(column: (size.columns - width) / 2, row: max(2, (size.rows - height) / 2), columns: width, rows: height)
         }

@@ -69,7 +69,7 @@ extension Menu {
 extension Model {
     /// The selected key or member.
     fileprivate var menuSubject: String {
-        if let key = shownScreen.subject(of: .open, in: self) { return KeyNotation.write(key.bytes) }
+        if let key = seenScreen.subject(of: .open) { return KeyNotation.write(key.bytes) }
         return panel == .nodes ? selectedMember?.name ?? "" : ""
     }
 }

@@ -278,7 +278,7 @@ extension Glossary {
         "BY | @chaos": "Who switched the fault on: you, or a scenario. A scenario heals its own faults when it ends.",
         "scenario | scenarios": "A story that breaks the cluster step by step and says what should happen. At its end it checks that this did happen.",
         "# | @chaos": "The number of the fault. `heal #3` in the palette ends this one.",
-        "# | @elections": "The number of the election in this session. ★ marks the one that you keep for comparing.",
+        "# | @elections": "The number of the election in this session. ( and ) go to the previous and the next one.",
     ]
 
     private static let clients: KeyValuePairs = [
