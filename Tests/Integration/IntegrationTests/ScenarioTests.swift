@@ -67,6 +67,15 @@ extension Integration {
             return path
         }
 
+        /// The outage ends with the last step, or has not ended.
+        @Test(arguments: ["kill leader\n  - wait: {for: another leader}", "kill n1 n2\n  - hold: 1s"])
+        func theSummaryHasTheLastOutage(ending: String) async throws {
+            let scratch = try Scratch()
+            let played = try await play(try file("title: t\nsteps:\n  - hold: 1s\n  - fault: \(ending)\n", in: scratch))
+            #expect(played.status == 0, "\(played)")
+            #expect(played.report["canary"]["longestGapMilliseconds"].number ?? 0 >= 800, "\(played)")
+        }
+
         @Test func aLeadStepEndsWhenTheNodeLeads() async throws {
             let scratch = try Scratch()
             let steps = ["n2", "n3", "n1"].map { "  - lead: \($0)\n  - expect: {leader: \($0)}\n" }.joined()

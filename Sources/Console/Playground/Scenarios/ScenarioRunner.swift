@@ -112,12 +112,12 @@ package final class ScenarioRunner: Sendable {
         }
         if Task.isCancelled { outcome = .stopped } else if state.withLock({ $0.firstFailure != nil }) { outcome = .failed }
         let seconds = Double(Clock.monotonicNanoseconds() - start) / 1e9
-        let end = Clock.now().milliseconds
+        let writeGap: Int64 = stage.log.facts.canary.acknowledged == 0 ? 0 : await longestWriteGap()
         await ignoringCancellation { [stage, processes] in
             await processes.end()
             await stage.end()
         }
-        let result = summarize(outcome, seconds: seconds, until: end)
+        let result = summarize(outcome, seconds: seconds, writeGap: writeGap)
         switch outcome {
         case .passed: tell(.passed)
         case .failed: tell(.failed(result.failure ?? "failed"))
@@ -534,7 +534,7 @@ package final class ScenarioRunner: Sendable {
 
     private func check(_ expectation: Scenario.Expectation) async throws -> ScenarioReport.Expectation {
         let log = stage.log
-        let (mark, startedAt) = state.withLock { ($0.mark, $0.startedAt) }
+        let mark = state.withLock { $0.mark }
         func result(_ what: String, _ wanted: String, _ found: String, _ held: Bool) -> ScenarioReport.Expectation {
             ScenarioReport.Expectation(what: what, wanted: wanted, found: found, held: held)
         }
@@ -572,10 +572,8 @@ package final class ScenarioRunner: Sendable {
             let found = log.facts.canary.resumed(after: mark.at).map { min($0, probed ?? $0) } ?? probed
             return result("writes resumed", "within \(ScenarioText.milliseconds(within))", found.map { "after \(ScenarioText.milliseconds($0))" } ?? "not yet", found.map { $0 <= within } ?? false)
         case .writeGap(let most):
-            let now = Clock.now().milliseconds
-            let isComplete = (try? await until("until the test writes are reported", 2_500) { log.facts.canary.resumed(after: now) != nil }) != nil
+            let gap = await longestWriteGap()
             try Task.checkCancellation()
-            let gap = log.facts.canary.longestGap(since: startedAt, until: isComplete ? nil : Clock.now().milliseconds)
             return result("write gap", "at most \(ScenarioText.milliseconds(most))", ScenarioText.milliseconds(gap), gap <= most)
         case .leaderless(let most):
             let longest = log.facts.leaderless.max() ?? 0
@@ -615,6 +613,16 @@ package final class ScenarioRunner: Sendable {
         }
     }
 
+    /// In milliseconds. The test writes are reported late, so it waits for one that is sent from now on. Without one,
+    /// the outage goes on.
+    private func longestWriteGap() async -> Int64 {
+        let now: Int64 = Clock.now().milliseconds
+        func isReported() -> Bool { stage.log.facts.canary.resumed(after: now) != nil }
+        _ = try? await until("until the test writes are reported", 2_500, isReported)
+        let end: Int64? = isReported() || Task.isCancelled ? nil : Clock.now().milliseconds
+        return stage.log.facts.canary.longestGap(since: state.withLock(\.startedAt), until: end)
+    }
+
     /// Whether all nodes have the same history up to one revision.
     private func compare() async throws -> (Bool, String) {
         var last = "they could not be asked"
@@ -641,7 +649,7 @@ package final class ScenarioRunner: Sendable {
 
     // MARK: The report
 
-    private func summarize(_ outcome: ScenarioReport.Outcome, seconds: Double, until end: Int64) -> ScenarioReport {
+    private func summarize(_ outcome: ScenarioReport.Outcome, seconds: Double, writeGap: Int64) -> ScenarioReport {
         let facts = stage.log.facts
         let state = state.withLock { $0 }
         let verdicts = facts.verdicts
@@ -660,7 +668,7 @@ package final class ScenarioRunner: Sendable {
                 count: leaderless.count, longestMilliseconds: leaderless.max() ?? 0,
                 totalMilliseconds: leaderless.reduce(0, +)),
             canary: .init(acknowledged: facts.canary.acknowledged, retried: facts.canary.retried, failed: facts.canary.failed,
-                          longestGapMilliseconds: facts.canary.acknowledged == 0 ? 0 : facts.canary.longestGap(since: state.startedAt, until: nil),
+                          longestGapMilliseconds: writeGap,
                           confirmed: facts.canaryCheck.confirmed, lost: facts.canaryCheck.lost),
             load: .init(acknowledgedWrites: facts.acknowledgedWrites, confirmedWrites: verdicts.reduce(0) { $0 + $1.confirmedWrites }, unknownWrites: verdicts.reduce(0) { $0 + $1.unknownWrites },
                         checkedReads: verdicts.reduce(0) { $0 + $1.checkedReads }, failedOperations: facts.failedOperations),
