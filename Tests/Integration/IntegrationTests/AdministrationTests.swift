@@ -61,7 +61,9 @@ extension Integration.AdministrationTests {
 
             // A key more. Tab enters the lease that is selected in Leases.
             console.type("2:go free\n")
-            try await console.wait("the value") { console.model.screens[KeysScreen.self].value.current?.path == Key("free") }
+            try await console.wait("the value") {
+                console.model.screens[KeysScreen.self].value.current?.path == Key("free")
+            }
             console.type("L")
             console.press(KeyPress(.tab), KeyPress(.enter))
             try await console.wait(for: "attach ok")

@@ -32,9 +32,9 @@ private enum ValueImages {
 
     static func show(_ raw: UnsafeRawBufferPointer) {
         let bytes = [UInt8](raw), text = String(decoding: raw, as: UTF8.self)
-        for mode in [ValueMode.json, .text, .hex] { _ = ValueDocument(bytes, mode: mode, limit: 64 << 10, columns: 44) }
+        for mode in [ValueMode.json, .text, .hex] { _ = ValueDocument(bytes, mode: mode, columns: 44) }
         precondition(EditorState(key: Key([]), base: nil, value: bytes).bytes == bytes)
-        _ = ValueDocument.isJSON(bytes)
+        _ = ValueDocument.isJSON(bytes, limit: 64 << 10)
         let shown = ShownValue(bytes)
         for mode in shown.modes { _ = shown.text(in: mode).covered(of: Key([])).document(columns: 44) }
         let filter = Filter(String(text.suffix(12)).replacing("~", with: ""), for: .events)

@@ -70,7 +70,7 @@ import Testing
         inline.type("e")
         external.type("v")
         let text = try #require(inline.model.keys.editor?.text)
-        let request = try #require(external.model.keys.editing.external?.request)
+        let request = try #require(external.model.keys.external?.request)
         let line = text.cursor.line + 1
         #expect(
             external.consoleCommands.last == .openEditor(request, content: text.utf8, fileExtension: "json", line: line)

@@ -42,13 +42,13 @@ import Testing
 
     @Test(arguments: [#"[]"#, #"{"a":{},"b":[[],[1,{"c":"}"}]],"d":"{"}"#, #" [ [ [ 1 ] ] , null ] "#])
     func theLinesAreThoseOfTheFormatter(text: String) throws {
-        let document = ValueDocument(Array(text.utf8), mode: .json, limit: .max, columns: 80)
+        let document = ValueDocument(Array(text.utf8), mode: .json, columns: 80)
         #expect(try Self.lines(document).joined(separator: "\n") == JSON.formatted(Array(text.utf8)))
     }
 
     @Test func yamlKeepsItsTextAndFoldsByIndentation() {
         let text = "# top\nports:\n- name: \"a: #b\" # why\n  port: 80\nscript: |\n  x: 1\n\n  # y\nlast: true"
-        var document = ValueDocument(Array(text.utf8), mode: .yaml, limit: .max, columns: 80)
+        var document = ValueDocument(Array(text.utf8), mode: .yaml, columns: 80)
         #expect(ShownValue(Array(text.utf8)).modes.first == .yaml)
         #expect(Self.lines(document).joined(separator: "\n") == text)
         let spans = document.rows.flatMap(\.spans)

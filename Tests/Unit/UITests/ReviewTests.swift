@@ -33,7 +33,7 @@ import Testing
     /// Replaces the value in $EDITOR.
     private static func save(_ value: String, in session: inout Session) throws {
         session.type("v")
-        let request = try #require(session.model.keys.editing.external?.request)
+        let request = try #require(session.model.keys.external?.request)
         session.tell(.editorClosed(request, content: Array(value.utf8), message: nil))
     }
 

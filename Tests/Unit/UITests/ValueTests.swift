@@ -63,7 +63,7 @@ import Testing
         let line = (0..<200).map { "word\($0)," }.joined()
         for columns in [20, 44, 73] {
             let wide = "日本" + String(repeating: "語", count: 60)
-            let document = ValueDocument(Self.bytes(line + "\n" + wide), mode: .text, limit: 65_536, columns: columns)
+            let document = ValueDocument(Self.bytes(line + "\n" + wide), mode: .text, columns: columns)
             #expect(document.rows.allSatisfy { $0.spans.cellWidth <= columns })
             #expect(document.rows.compactMap(\.line) == [1, 2])
             #expect(document.rows.flatMap(\.spans).map(\.text).joined() == line + wide)
@@ -73,15 +73,15 @@ import Testing
     /// A dump keeps its text column in the panel of a terminal with 120 columns, and in that of one with 80.
     @Test(arguments: [(73, 16), (44, 8)])
     func hexRowsFitTheirPanel(columns: Int, perRow: Int) {
-        let document = ValueDocument((0..<65_536).map { UInt8(truncatingIfNeeded: $0) }, mode: .hex, limit: 65_536, columns: columns)
+        let document = ValueDocument((0..<65_536).map { UInt8(truncatingIfNeeded: $0) }, mode: .hex, columns: columns)
         #expect(document.rows.count == 65_536 / perRow)
         #expect(document.rows.allSatisfy { $0.spans.cellWidth <= columns })
     }
 
     @Test func lineEndsAreNamedOnce() {
-        let document = ValueDocument(Self.bytes("a\r\nb\r\n"), mode: .text, limit: 100, columns: 40)
+        let document = ValueDocument(Self.bytes("a\r\nb\r\n"), mode: .text, columns: 40)
         #expect(document.endsWithCRLF && document.rows.map { $0.spans.map(\.text).joined() } == ["a", "b", ""])
-        let mixed = ValueDocument(Self.bytes("a\r\nb\n"), mode: .text, limit: 100, columns: 40)
+        let mixed = ValueDocument(Self.bytes("a\r\nb\n"), mode: .text, columns: 40)
         #expect(!mixed.endsWithCRLF && mixed.rows.map { $0.spans.map(\.text).joined() } == ["a\\r", "b", ""])
     }
 
@@ -205,7 +205,8 @@ import Testing
             let found = SequenceMatch.matches(old, new)
             #expect(found.allSatisfy { old[$0.old] == new[$0.new] })
             #expect(zip(found, found.dropFirst()).allSatisfy { $0.old < $1.old && $0.new < $1.new })
-            #expect(found.count == LineDiff.matches(old.map(String.init), new.map(String.init)).count, "seed \(seed): \(old) \(new)")
+            let byTable = SequenceMatch.matches(old, new, tableLimit: 2_000)
+            #expect(found.count == byTable.count, "seed \(seed): \(old) \(new)")
         }
     }
 

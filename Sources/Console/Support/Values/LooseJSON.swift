@@ -1,5 +1,5 @@
 /// Splits JSON into pieces without a check of its grammar, so it also reads the beginning of a large document.
-struct LooseJSON {
+package struct LooseJSON {
     enum Kind {
         /// With its quotes. The last one may be missing.
         case string
@@ -15,7 +15,7 @@ struct LooseJSON {
     init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     /// Whether a text begins like an object or an array.
-    static func begins(_ text: [UInt8]) -> Bool {
+    package static func begins(_ text: [UInt8]) -> Bool {
         text.first { $0 > 0x20 }.map { $0 | 0x20 == UInt8(ascii: "{") } ?? false
     }
 

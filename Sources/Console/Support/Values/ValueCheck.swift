@@ -32,7 +32,7 @@ package enum ValueCheck {
 
     /// Whether a text should be JSON: the old value was, or a new key's value begins like it.
     package static func expectsJSON(_ new: [UInt8], replacing old: [UInt8]?) -> Bool {
-        old.map { beginsLikeJSON($0) && JSON.check($0) == nil } ?? (beginsLikeJSON(new) && !beginsWithSection(new))
+        old.map { LooseJSON.begins($0) && JSON.check($0) == nil } ?? (LooseJSON.begins(new) && !beginsWithSection(new))
     }
 
     /// The first line is the header of a section in TOML or ini, such as `[server]` or `[[hosts]]`.
@@ -53,10 +53,6 @@ package enum ValueCheck {
 
     package static func isYAML(_ value: [UInt8]) -> Bool {
         YAMLNode.structure(in: value) != nil && yamlMistake(in: value) == nil
-    }
-
-    private static func beginsLikeJSON(_ value: [UInt8]) -> Bool {
-        value.first { $0 > 0x20 }.map("{[".utf8.contains) ?? false
     }
 
     private static func hasCertificates(_ value: [UInt8]) -> Bool {

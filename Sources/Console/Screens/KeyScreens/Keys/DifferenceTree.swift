@@ -14,12 +14,6 @@ package struct DifferenceTree: Hashable, Sendable {
         package var path: Key
         var depth: Int
         package var kind: Kind
-
-        package init(path: Key, depth: Int, kind: Kind) {
-            self.path = path
-            self.depth = depth
-            self.kind = kind
-        }
     }
 
     package static let limit = 100_000

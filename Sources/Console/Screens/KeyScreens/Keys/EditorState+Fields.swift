@@ -7,14 +7,14 @@ import QuarterdeckValues
 extension EditorState {
     /// The text is JSON, or is meant to be. This may read the whole text.
     var isJSON: Bool {
-        guard format == .text, ValueDocument.looksLikeJSON(text.utf8) else { return false }
+        guard format == .text, LooseJSON.begins(text.utf8) else { return false }
         return spacing != nil || JSON.check(text.utf8) == nil
             || ValueCheck.expectsJSON(text.utf8, replacing: base?.value)
     }
 
     /// Why the text cannot be formatted. It reads only the start of the text, so it is cheap enough for each frame.
     var jsonObstacle: Obstacle? {
-        if format == .text, ValueDocument.looksLikeJSON(text.utf8), !ValueCheck.beginsWithSection(text.utf8) {
+        if format == .text, LooseJSON.begins(text.utf8), !ValueCheck.beginsWithSection(text.utf8) {
             return nil
         }
         return Obstacle("this works only for JSON", text.isEmpty ? .passing : .unrelated)

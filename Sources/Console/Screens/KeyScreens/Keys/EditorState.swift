@@ -207,7 +207,7 @@ package struct EditorState: Hashable, Sendable {
             return
         }
         let shown = text.utf8
-        var kind: Verdict.Kind = ValueDocument.looksLikeJSON(shown) ? .json : .text
+        var kind: Verdict.Kind = LooseJSON.begins(shown) ? .json : .text
         if let problem = JSON.check(shown) {
             let isExpected = spacing != nil || ValueCheck.expectsJSON(shown, replacing: base?.value)
             kind = isExpected ? .brokenJSON(problem.message, line: text.place(ofOffset: problem.offset).line + 1) : .text

@@ -52,9 +52,6 @@ package struct KeySearch: Hashable, Sendable {
 
     init() { cursor.startFilter() }
 
-    /// The keyboard stays in the list.
-    init(largestBelow prefix: Key) { cursor.paste(">" + Filter.word(prefix.bytes)) }
-
     /// The keys of a directory, the last one first. The keyboard stays in the list.
     init(lastBelow prefix: Key) {
         cursor.paste(Filter.text(selecting: prefix, isWhole: false) + "*")

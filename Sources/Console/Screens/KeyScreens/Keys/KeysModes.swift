@@ -14,28 +14,6 @@ indirect enum KeysTime: Hashable, Sendable {
     case past(Past, names: IndexLoader)
 }
 
-/// Which editor has a value. The listing stays as it is behind it.
-indirect enum KeyEditing: Hashable, Sendable {
-    case closed
-    case inline(EditorState)
-    /// $EDITOR was opened from the list, or from the inline editor.
-    case external(ExternalEdit, inline: EditorState?)
-
-    init(editor: EditorState?, external: ExternalEdit?) {
-        self = external.map { .external($0, inline: editor) } ?? editor.map(Self.inline) ?? .closed
-    }
-
-    var editor: EditorState? {
-        switch self {
-        case .closed: nil
-        case .inline(let editor): editor
-        case .external(_, let editor): editor
-        }
-    }
-
-    var external: ExternalEdit? { if case .external(let edit, _) = self { edit } else { nil } }
-}
-
 /// The data of the current modes. A change takes them out of their case first, so that their arrays are not copied.
 extension KeysState {
     package var search: KeySearch? {
@@ -54,17 +32,6 @@ extension KeysState {
             var taken = comparison
             if taken != nil { listing = .tree(formerSearch: nil) }
             defer { if let taken { listing = .comparison(taken) } }
-            yield &taken
-        }
-    }
-
-    package var editor: EditorState? {
-        get { editing.editor }
-        _modify {
-            var taken = editor
-            let external = editing.external
-            editing = .closed
-            defer { editing = KeyEditing(editor: taken, external: external) }
             yield &taken
         }
     }

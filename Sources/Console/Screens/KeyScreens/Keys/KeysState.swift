@@ -14,7 +14,9 @@ package struct KeysState: Hashable, Sendable {
     @Boxed var present = IndexLoader(.all)
     var listing = ListMode.tree(formerSearch: nil)
     var time = KeysTime.now
-    var editing = KeyEditing.closed
+    /// The listing stays as it is behind both editors. $EDITOR may be opened from the inline one.
+    @Boxed package var editor: EditorState?
+    @Boxed var external: ExternalEdit?
     @Boxed var watch = IndexWatch()
     var changes = RecentChanges()
     @Boxed var browser: TreeBrowser

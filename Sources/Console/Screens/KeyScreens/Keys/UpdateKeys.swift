@@ -116,7 +116,7 @@ extension KeysScreen {
         state.value.follow(listSearch: state.searchedValueText)
         settleListedValues()
         findAuthors(of: state.history.versions.dropFirst(state.history.list.top).prefix(60).map(\.revision))
-        if overlay == nil, case .closed = state.editing { console.hasOldDraft = false }
+        if overlay == nil, state.editor == nil, state.external == nil { console.hasOldDraft = false }
         if state.editor != nil { edit { $0.settle() } }
         fitOverlay()
     }
@@ -451,10 +451,9 @@ extension KeysScreen {
             _ = place.takeTop(1)
         }
         var part: KeyEditor = KeyEditor(
-            editor: state.editor, external: state.editing.external, place: place, world: world, console: console)
-        state.editing = .closed
+            editor: state.editor.take(), external: state.external, place: place, world: world, console: console)
         act(&part)
-        state.editing = KeyEditing(editor: part.editor, external: part.external)
+        (state.editor, state.external) = (part.editor, part.external)
         console = part.console
     }
 

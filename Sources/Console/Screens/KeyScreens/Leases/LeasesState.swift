@@ -66,16 +66,8 @@ extension LeaseState {
     var halfLifeMilliseconds: Int64 { max(1_000, 500 * min(leftSeconds, 3_600)) }
 }
 
-enum LeaseOrder: Hashable, Sendable, CaseIterable {
-    case ends, silence, keys
-
-    var title: String {
-        switch self {
-        case .ends: "ends next"
-        case .silence: "longest silent"
-        case .keys: "most keys"
-        }
-    }
+enum LeaseOrder: String, Hashable, Sendable, CaseIterable {
+    case ends = "ends next", silence = "longest silent", keys = "most keys"
 }
 
 /// State of the Leases view.

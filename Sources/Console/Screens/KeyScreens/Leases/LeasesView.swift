@@ -79,7 +79,7 @@ extension LeasesScreen {
         var facts: [Span] = []
         if let list = state.list, list.failure == nil || !list.ids.isEmpty {
             facts = [Span(state.leases.isFiltered ? "\(Format.count(state.rows.count)) of \(Format.count(list.count))" : Format.count(list.count), .dim)]
-            if list.count > 0 { facts.append(Span(" · \(state.order.title)", .dim)) }
+            if list.count > 0 { facts.append(Span(" · \(state.order.rawValue)", .dim)) }
             if state.isReversed { facts.append(Span(", reversed", .dim)) }
         }
         var title = [Span("Leases", .title, .bold)]
@@ -152,7 +152,9 @@ extension LeasesScreen {
         }
         let known = knownRoles
         func role(_ id: LeaseID) -> Role? {
-            known[id] ?? state.facts[id]?.keys?.queue.map { $0.isFirst ? .oldest($0.name) : .later($0.name) }
+            // The keys `NAME/LEASE` prove their order, but not that a program uses them as a lock.
+            let queue = state.facts[id]?.keys?.queue
+            return known[id] ?? queue.map { Role(text: $0.isFirst ? "oldest key" : "later key", name: $0.name) }
         }
         let keys = Column<LeaseID>("WHICH KEYS", 14, rank: 2, isFlexible: true) { id in
             // A narrow table has no column for renewals.
@@ -176,32 +178,13 @@ extension LeasesScreen {
     }
 
     /// The purpose of a lease's keys.
-    private enum Role {
-        case holds(Key)
-        case waits(Key)
-        case registered
-        /// The keys `NAME/LEASE` prove their order, but not that a program uses them as a lock.
-        case oldest(Key)
-        case later(Key)
+    private struct Role {
+        var text: String
+        /// Of the lock or the queue.
+        var name: Key?
+        var slot = Slot.dim
 
-        var name: Key? {
-            switch self {
-            case .holds(let name), .waits(let name), .oldest(let name), .later(let name): name
-            case .registered: nil
-            }
-        }
-
-        var text: String {
-            switch self {
-            case .holds: "holds lock"
-            case .waits: "waits"
-            case .registered: "registered"
-            case .oldest: "oldest key"
-            case .later: "later key"
-            }
-        }
-
-        var cell: TableCell { if case .holds = self { .text(text, .leader) } else { .text(text, .dim) } }
+        var cell: TableCell { .text(text, slot) }
     }
 
     /// The roles that the client statistics show. A lease that is not renewed only limits the life of its keys.
@@ -209,12 +192,16 @@ extension LeasesScreen {
         var roles: [LeaseID: Role] = [:]
         for program in clients.programs where !program.isObserver {
             for lease in program.liveLeases(at: now) where lease.renewals > 0 && !lease.keys.isEmpty {
-                roles[lease.id] = .registered
+                roles[lease.id] = Role(text: "registered")
             }
         }
         let claims = clients.locks.claims
-        for (claim, isHeld) in claims where !isHeld { roles[claim.lock.lease] = .waits(claim.lock.name) }
-        for (claim, isHeld) in claims where isHeld { roles[claim.lock.lease] = .holds(claim.lock.name) }
+        for (claim, isHeld) in claims where !isHeld {
+            roles[claim.lock.lease] = Role(text: "waits", name: claim.lock.name)
+        }
+        for (claim, isHeld) in claims where isHeld {
+            roles[claim.lock.lease] = Role(text: "holds lock", name: claim.lock.name, slot: .leader)
+        }
         return roles
     }
 

@@ -198,7 +198,7 @@ extension LeasesScreen {
             state.order = all[(all.firstIndex(of: state.order)! + 1) % all.count]
             reorder()
             state.leases.cursor.select(0)
-            say("sorted by \(state.order.title)", .dim)
+            say("sorted by \(state.order.rawValue)", .dim)
         case .undo: undo()
         case .redo: redo()
         case .renew: if let lease = state.selected { propose(RenewLease(lease: lease)) }

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckModel
+import QuarterdeckValues
 
 /// A JSON value without its blanks. Names and scalars keep their spelling.
 enum JSONTree: Hashable {
@@ -9,7 +10,7 @@ enum JSONTree: Hashable {
 
     /// Returns nil unless the bytes are an object or an array.
     init?(_ bytes: [UInt8]) {
-        guard ValueDocument.looksLikeJSON(bytes), let root = try? JSONValue(bytes) else { return nil }
+        guard LooseJSON.begins(bytes), let root = try? JSONValue(bytes) else { return nil }
         self.init(value: root)
     }
 

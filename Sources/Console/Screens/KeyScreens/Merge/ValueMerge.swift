@@ -12,8 +12,6 @@ struct ValueMerge: Sendable {
 
     let text: String
     let conflicts: Int
-    /// The number of their changes that merge without a conflict.
-    let cleanChanges: Int
     /// The text is JSON with a line for each member, whatever blanks the values have.
     let isLaidOut: Bool
     let markers: ConflictMarkers
@@ -30,7 +28,6 @@ struct ValueMerge: Sendable {
         let differences = SequenceMatch.differences(results.mineWins, results.theirsWin)
         isLaidOut = json != nil
         conflicts = differences.count
-        cleanChanges = SequenceMatch.differences(results.mine, results.mineWins).count
         markers = ConflictMarkers(avoiding: Set(lines.joined()))
 
         var marked: [Line] = []
@@ -54,13 +51,10 @@ struct ValueMerge: Sendable {
     }
 
     private struct Results {
-        /// The user's text before the merge.
-        var mine: [Line]
         var mineWins: [Line]
         var theirsWin: [Line]
 
-        init(_ mine: [Line], merge: (Merger) -> [Line]) {
-            self.mine = mine
+        init(merge: (Merger) -> [Line]) {
             mineWins = merge(Merger(winner: .mine))
             theirsWin = merge(Merger(winner: .theirs))
         }
@@ -95,20 +89,20 @@ struct ValueMerge: Sendable {
             let bytes = tree.bytes
             return lines((try? Array(JSON.formatted(bytes).utf8)) ?? bytes)
         }
-        return Results(laidOut(mine)) { laidOut($0.json(base, mine, theirs)) }
+        return Results { laidOut($0.json(base, mine, theirs)) }
     }
 
     private static func yaml(_ lines: [[Line]]) -> Results? {
         guard lines[0] == [[]] || isYAML(lines[0]), isYAML(lines[1]), isYAML(lines[2]) else { return nil }
-        let results = Results(lines[1]) { $0.yaml(lines[0], lines[1], lines[2]) }
+        let results = Results { $0.yaml(lines[0], lines[1], lines[2]) }
         if isYAML(results.mineWins), isYAML(results.theirsWin) { return results }
         // The changes do not fit together, as when one side uses an anchor that the other has removed.
-        return Results(lines[1]) { $0.merge(lines[0], lines[1], lines[2]) }
+        return Results { $0.merge(lines[0], lines[1], lines[2]) }
     }
 
     private static func plain(_ lines: [[Line]]) -> Results {
         let (base, mine, theirs) = (lines[0], lines[1], lines[2])
-        return Results(mine) { merger in merger.merge(base, mine, theirs) { merger.text(base, mine, theirs) } }
+        return Results { merger in merger.merge(base, mine, theirs) { merger.text(base, mine, theirs) } }
     }
 
     /// Almost any text is a YAML scalar, so only mappings and sequences count.

@@ -37,7 +37,7 @@ extension KeysScreen {
             if state.comparison != nil { endComparison() }
             closeSearch()
             panel = .tree
-            state.listing = .search(KeySearch(largestBelow: directory ?? state.tree.root))
+            state.listing = .search(KeySearch(">" + Filter.word((directory ?? state.tree.root).bytes)))
             filtered(.tree)
         }
     }

@@ -12,29 +12,18 @@ package enum LineDiff {
         var isSame: Bool { if case .same = self { true } else { false } }
     }
 
-    /// JSON by its members, whatever blanks it has.
-    package static func lines(_ bytes: [UInt8]) -> [String] {
-        if ValueDocument.isJSON(bytes), let text = try? JSON.formatted(bytes) { return rawLines(Array(text.utf8)) }
-        return rawLines(bytes)
-    }
-
     static func rawLines(_ bytes: [UInt8]) -> [String] {
         bytes.split(separator: 0x0a, omittingEmptySubsequences: false).map { String(validating: $0, as: UTF8.self) ?? Format.text($0, limit: .max) }
     }
 
-    /// For each line of `old` the line of `new` it is matched with, ascending.
-    package static func matches(_ old: [String], _ new: [String]) -> [(old: Int, new: Int)] { SequenceMatch.matches(old, new, tableLimit: 2_000) }
-
     static func diff(_ old: [String], _ new: [String]) -> [Line] {
         var result: [Line] = []
-        var i = 0, j = 0
-        for match in matches(old, new) + [(old: old.count, new: new.count)] {
-            while i < match.old { result.append(.removed(old[i])); i += 1 }
-            while j < match.new { result.append(.added(new[j])); j += 1 }
-            if i < old.count { result.append(.same(old[i])) }
-            i += 1
-            j += 1
+        var done = 0
+        for part in SequenceMatch.differences(old, new) {
+            result += old[done..<part.old.lowerBound].map(Line.same)
+            result += old[part.old].map(Line.removed) + new[part.new].map(Line.added)
+            done = part.old.upperBound
         }
-        return result
+        return result + old[done...].map(Line.same)
     }
 }

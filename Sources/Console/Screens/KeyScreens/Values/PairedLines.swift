@@ -1,3 +1,5 @@
+import QuarterdeckValues
+
 /// Two texts beside each other: equal lines face each other, and what changed faces what it was.
 struct PairedLines: Hashable, Sendable {
     struct Row: Hashable, Sendable {
@@ -15,7 +17,7 @@ struct PairedLines: Hashable, Sendable {
         (self.left, self.right) = (left, right)
         rows.reserveCapacity(max(left.count, right.count))
         var old = 0, new = 0
-        for match in LineDiff.matches(left, right) + [(old: left.count, new: right.count)] {
+        for match in SequenceMatch.matches(left, right, tableLimit: 2_000) + [(old: left.count, new: right.count)] {
             while old < match.old || new < match.new {
                 rows.append(Row(left: old < match.old ? old : nil, right: new < match.new ? new : nil, isSame: false))
                 old = min(old + 1, match.old)

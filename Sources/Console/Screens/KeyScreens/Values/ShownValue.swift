@@ -22,7 +22,7 @@ struct ShownValue: Hashable, Sendable {
         }
 
         func document(columns: Int) -> ValueDocument {
-            var document = ValueDocument(bytes, mode: mode, limit: .max, columns: columns)
+            var document = ValueDocument(bytes, mode: mode, columns: columns)
             document.isCut = isCut
             return document
         }

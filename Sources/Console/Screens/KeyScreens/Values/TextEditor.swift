@@ -8,11 +8,6 @@ package struct TextEditor: Hashable, Sendable {
         package var line: Int
         package var column: Int
 
-        package init(line: Int, column: Int) {
-            self.line = line
-            self.column = column
-        }
-
         package static func < (a: Place, b: Place) -> Bool { a.line != b.line ? a.line < b.line : a.column < b.column }
     }
 

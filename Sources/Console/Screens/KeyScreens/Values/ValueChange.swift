@@ -130,17 +130,13 @@ extension [ValueChange] {
             let rest = count > shown ? [Span("   +\(count - shown)", .dim)] : []
             let share = (width - rest.cellWidth + 3) / shown - 3
             for limit in shown > 1 ? [nil, Swift.max(48, share)] : [nil] {
-                let spans = prefix(shown).map { $0.spans(width: limit) }.joined(by: [Span("   ")]) + rest
+                let spans = [Span](prefix(shown).map { $0.spans(width: limit) }.joined(separator: [Span("   ")])) + rest
                 if spans.cellWidth <= width { return spans }
             }
         }
         let more = count > 1 ? [Span(" +\(count - 1)", .dim)] : []
         return first.spans(width: width - more.cellWidth) + more
     }
-}
-
-extension [[Span]] {
-    fileprivate func joined(by separator: [Span]) -> [Span] { enumerated().flatMap { $0.offset == 0 ? $0.element : separator + $0.element } }
 }
 
 extension ValueChange {

@@ -42,15 +42,13 @@ struct ValueDocument: Hashable, Sendable {
     private init() {}
 
     /// - Parameter columns: the width of the rows.
-    init(_ value: [UInt8], mode: ValueMode, limit: Int, columns: Int) {
-        isCut = value.count > limit
-        let shown = isCut ? Array(value.prefix(limit)) : value
+    init(_ value: [UInt8], mode: ValueMode, columns: Int) {
         self.columns = columns
         switch mode {
-        case .hex where !shown.isEmpty: hex = HexRows(shown, columns: columns)
-        case .json: text = ColouredText(json: shown) ?? ColouredText(text: shown)
-        case .yaml, .protobuf: text = ColouredText(yaml: shown)
-        case .text, .decoded, .base64, .hex: text = ColouredText(text: shown)
+        case .hex where !value.isEmpty: hex = HexRows(value, columns: columns)
+        case .json: text = ColouredText(json: value) ?? ColouredText(text: value)
+        case .yaml, .protobuf: text = ColouredText(yaml: value)
+        case .text, .decoded, .base64, .hex: text = ColouredText(text: value)
         }
         layOut()
     }
@@ -224,21 +222,15 @@ struct ValueDocument: Hashable, Sendable {
 
     /// The numbers of the lines that this and an earlier document do not share.
     func differences(from old: ValueDocument) -> (new: Set<Int>, old: Set<Int>) {
-        let matches = LineDiff.matches(old.lines, lines)
-        let new = Set(text.lines.indices).subtracting(matches.map(\.new))
-        let gone = Set(old.text.lines.indices).subtracting(matches.map(\.old))
-        return (Set(new.map { $0 + 1 }), Set(gone.map { $0 + 1 }))
+        let parts = SequenceMatch.differences(old.lines, lines)
+        return (Set(parts.flatMap(\.new).map { $0 + 1 }), Set(parts.flatMap(\.old).map { $0 + 1 }))
     }
 
     // MARK: Kinds of text
 
     /// An object or an array. A lone number or word is text to a person.
-    static func isJSON(_ value: [UInt8], limit: Int = 64 << 10) -> Bool {
-        value.count <= limit && looksLikeJSON(value) && JSON.check(value) == nil
-    }
-
-    static func looksLikeJSON(_ value: [UInt8]) -> Bool {
-        value.first { $0 > 0x20 }.map { $0 == UInt8(ascii: "{") || $0 == UInt8(ascii: "[") } ?? false
+    static func isJSON(_ value: [UInt8], limit: Int) -> Bool {
+        value.count <= limit && LooseJSON.begins(value) && JSON.check(value) == nil
     }
 
     /// A line in rows of at most `width` cells, cut between characters. Blanks are data, so they stay.

@@ -94,7 +94,7 @@ struct EditRows {
         else { return nil }
         let text = ChangeText(values[0], values[1], of: edit.key)
         guard let fields = text.changes, !fields.isEmpty else { return nil }
-        if !isShort || values.contains(where: ValueDocument.looksLikeJSON) {
+        if !isShort || values.contains(where: LooseJSON.begins) {
             // Any further line is a change that the fields do not show, such as another order or a note.
             let lines = changes(values[0], values[1], of: edit.key, context: 0).count { $0.count > 1 }
             guard lines == 2 * fields.count, fields.allSatisfy({ $0.old != nil && $0.new != nil }) else { return nil }
@@ -168,7 +168,7 @@ struct EditRows {
     /// Compares two values in the most readable form that both have and that shows a difference.
     private static func difference(_ values: [[UInt8]?]) -> [LineDiff.Line] {
         let forms: [([UInt8]) -> [UInt8]?] = [
-            { ValueDocument.looksLikeJSON($0) ? try? Array(JSON.formatted($0).utf8) : nil },
+            { LooseJSON.begins($0) ? try? Array(JSON.formatted($0).utf8) : nil },
             { String(validating: $0, as: UTF8.self) == nil ? nil : $0 },
             { Array(HexText.dump($0).utf8) },
         ]

@@ -30,10 +30,9 @@ struct KeyWrite: Sendable {
     /// For an undo: the write that it takes back.
     var undoneTitle = ""
 
-    init(_ intent: KeyIntent, from origin: Origin = .action, proof: String? = nil) {
+    init(_ intent: KeyIntent, from origin: Origin = .action) {
         self.intent = intent
         self.origin = origin
-        self.proof = proof
     }
 
     init(_ edit: KeyEdit, from origin: Origin = .action) { self.init(.edits(ChangeSet("put", [edit])), from: origin) }

@@ -98,7 +98,7 @@ extension Model {
     package var unsavedEdits: [UnsavedEdit] {
         let state = screens[KeysScreen.self]
         var edits: [UnsavedEdit] = []
-        if case .inline(let editor) = state.editing, editor.hasEdit {
+        if state.external == nil, let editor = state.editor, editor.hasEdit {
             let base = editor.base.map { [$0] } ?? []
             let text = editor.externalContent ?? editor.text.utf8
             edits.append(UnsavedEdit(key: editor.key, base: base, text: text, fileExtension: editor.fileExtension))
@@ -112,7 +112,7 @@ extension Model {
     /// - Returns: `isChanged` is false if the text is still that of the stored values.
     package func externalEdit(saved: [UInt8]) -> (edit: UnsavedEdit, isChanged: Bool)? {
         let state = screens[KeysScreen.self]
-        if case .external(let external, _) = state.editing {
+        if let external = state.external {
             let text = EditedFile.value(before: external.content, after: saved)
             let base = external.base.map { [$0] } ?? []
             let edit = UnsavedEdit(key: external.key, base: base, text: text, fileExtension: external.fileExtension)

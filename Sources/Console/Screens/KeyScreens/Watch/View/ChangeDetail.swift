@@ -152,7 +152,7 @@ struct ChangeDetail: Sendable {
         guard let value, !lines.isEmpty, value.count <= 2 * ChangeText.smallBytes else { return plain }
         let mode: ValueMode = value.first == UInt8(ascii: "{") ? .json : ShownValue(value).modes[0]
         let text: [UInt8] = Array(lines.joined(separator: "\n").utf8)
-        let rows: ValueDocument.Rows = ValueDocument(text, mode: mode, limit: .max, columns: 8 * text.count + 8).rows
+        let rows: ValueDocument.Rows = ValueDocument(text, mode: mode, columns: 8 * text.count + 8).rows
         return mode != .hex && rows.count == lines.count ? { rows[$0].spans } : plain
     }
 

@@ -81,7 +81,7 @@ extension WatchScreen {
         let total = Format.plural(Int64(session.total), "event")
         let end = Format.count(session.past)
         let replayed = session.unfinishedReplay.map { Span("at rev \(Format.count($0)) of \(end)", .warn) }
-        let missed = session.gap.map { Span($0.text, .warn) } ?? replayed ?? Span("none missed", .ok)
+        let missed = session.gap.map { Span($0.rawValue, .warn) } ?? replayed ?? Span("none missed", .ok)
         let speed = Span(rate >= 1 || session.hasRate(at: now) ? "\(Format.rate(rate)) events/s · " : "", .dim)
         let texts = ["\(total) on \(name).", "\(total)."]
         return Sentence(
