@@ -1,10 +1,8 @@
 /// The pattern of a search.
 public struct KeyPattern: Hashable, Sendable {
     public enum Kind: Hashable, Sendable {
-        /// These bytes, anywhere. Letters match in either case unless there are capitals.
-        case part
-        /// A regular expression as `grep -E` takes it, in either case unless there are capitals.
-        case expression
+        /// Only `filter` applies, and the keys are in the order of their names.
+        case unranked
         /// The letters of each of `words` in their order, as in fzf. Keys that contain `bytes` match best.
         case words
         /// The keys with the largest values. `bytes` is their prefix.
@@ -21,7 +19,7 @@ public struct KeyPattern: Hashable, Sendable {
     /// The last keys, or those with the lowest rank, come first.
     public var isReversed = false
 
-    public init(_ bytes: [UInt8], kind: Kind = .part, isInValues: Bool = false) {
+    public init(_ bytes: [UInt8], kind: Kind = .unranked, isInValues: Bool = false) {
         self.bytes = bytes
         self.kind = kind
         self.isInValues = isInValues

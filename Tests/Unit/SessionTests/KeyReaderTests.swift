@@ -82,15 +82,15 @@ import Testing
     func valuesAreSearchedDecoded(text: String) async {
         let json = #"{"uri":"\/api\/orders?a=1\u0026b","city":"\u5317\u4eac Привет","status":0}"#
         let keys = Keys([("/a", json), ("/b", #"{"status":1}"#)])
-        for kind in [KeyPattern.Kind.part, .expression] where kind == .part || text != "привет" {
-            let found = await keys.search(KeyPattern(Array(text.utf8), kind: kind, isInValues: true))
+        for sign in ["=", "=~"] where sign == "=" || text != "привет" {
+            let found = await keys.search(KeyPattern(filter: sign + text, isInValues: true))
             #expect(found.map(\.key) == [Key("/a")])
         }
     }
 
     @Test func aSearchRequestsOnlyTheNamesThatTheIndexLacks() async throws {
         let keys = Keys((100..<400).map { ("/\($0)", "") })
-        var request = SearchRequest(prefix: Key([]), pattern: KeyPattern(Array("77".utf8)), limit: 10)
+        var request = SearchRequest(prefix: Key([]), pattern: KeyPattern(filter: "77"), limit: 10)
         request.index = KeyIndex(readable: KeyAccess.all.keys)
         for (prefix, requestCount) in [("/2", 2), ("", 0)] {
             let page = await keys.page(NameRequest(KeyBounds(prefix: Key(prefix)), limit: 1_000))
@@ -143,9 +143,9 @@ import Testing
     @Test func aPartOfAKeyMatchesInEitherCaseUnlessItHasACapital() async {
         let keys = Keys([("/Über/Web", ""), ("/über/web", "")])
         let counts = [
-            await keys.search(KeyPattern(Array("über/web".utf8))).count,
-            await keys.search(KeyPattern(Array("Über".utf8))).count,
-            await keys.search(KeyPattern(Array("Web".utf8))).count,
+            await keys.search(KeyPattern(filter: "über/web")).count,
+            await keys.search(KeyPattern(filter: "Über")).count,
+            await keys.search(KeyPattern(filter: "Web")).count,
         ]
         #expect(counts == [2, 1, 1])
     }
@@ -175,5 +175,12 @@ import Testing
         let events = await Keys([]).events { await $0.load(command) }
         for case .preview(.pairs(_, let pairs)) in events { remarks += pairs.map(\.remark) }
         #expect(remarks == ["not read: compacted"])
+    }
+}
+
+extension KeyPattern {
+    fileprivate init(filter: String, isInValues: Bool = false) {
+        self.init([], isInValues: isInValues)
+        self.filter = filter
     }
 }

@@ -4,7 +4,9 @@ import Testing
 
 @Suite struct ExpressionTests {
     private func matches(_ pattern: String, _ text: [UInt8]) throws -> Bool {
-        try Filter(KeyPattern(Array(pattern.utf8), kind: .expression)).passes(FilterRow(keys: [text]))
+        let filter = Filter("~" + pattern, for: .search)
+        if let mistake = filter.mistake { throw mistake }
+        return filter.passes(FilterRow(keys: [text]))
     }
 
     @Test func expressionsAreThoseOfGrep() throws {
@@ -17,6 +19,6 @@ import Testing
     }
 
     @Test func whatIsNoExpressionIsSaid() {
-        #expect(throws: (any Error).self) { try Filter(KeyPattern(Array("a(b".utf8), kind: .expression)) }
+        #expect(throws: (any Error).self) { try matches("a(b", []) }
     }
 }

@@ -41,18 +41,15 @@ package struct ReadableValue: Hashable, Sendable {
 /// The texts in which a search looks for a value: as it is stored, as it is drawn, and as its program reads it.
 package struct SearchedForms: Hashable, Sendable {
     private let hasLayouts: Bool
-    private let limitBytes: Int
 
-    /// - Parameters:
-    ///   - text: the searched text. The blanks of JSON matter only if it has punctuation. nil: it is not known.
-    ///   - limitBytes: a lower limit than the usual one also leaves Kubernetes objects undecoded, which is faster.
-    package init(for text: [UInt8]?, limitBytes: Int = ReadableValue.limitBytes) {
+    /// - Parameter text: the searched text. The blanks of JSON matter only if it has punctuation. nil: it is not known.
+    package init(for text: [UInt8]?) {
         hasLayouts = text.map { text in ["\"", ", ", ": ", "{", "}", "[", "]"].contains { text.has($0) } } ?? true
-        self.limitBytes = limitBytes
     }
 
     /// Each form is made only if the earlier ones have failed.
     package func any(of value: [UInt8], passes test: ([UInt8]) -> Bool) -> Bool {
+        let limitBytes = ReadableValue.limitBytes
         let bytes = ReadableValue.unpacked(value, limitBytes: limitBytes) ?? value
         if test(bytes) { return true }
         let hasEscapes = bytes.has("\\")
@@ -64,7 +61,7 @@ package struct SearchedForms: Hashable, Sendable {
             if hasLayouts, test(LooseJSON.line(json)) || test(LooseJSON.line(json, isSpaced: false)) { return true }
         }
         // JSON has the same words as its YAML.
-        if limitBytes == ReadableValue.limitBytes, hasLayouts || !isJSON, let object = StoredObject(value) {
+        if hasLayouts || !isJSON, let object = StoredObject(value) {
             return test(Array(object.yaml.text.utf8))
         }
         // Most texts fail as protobuf within a few bytes, which is cheaper than the check for text.

@@ -51,12 +51,6 @@ extension Filter {
     package init(_ pattern: KeyPattern) throws {
         self.init(pattern.filter, for: .search)
         if let mistake { throw mistake }
-        let scope: Scope = pattern.isInValues ? .values : .names
-        if pattern.kind == .expression {
-            terms.append(Term(word: "", test: .expression(try RegularExpression(pattern.bytes), scope)))
-        } else if pattern.kind == .part, !pattern.bytes.isEmpty {
-            terms.append(Term(word: "", test: .text(Wildcard(bytes: pattern.bytes), scope)))
-        }
     }
 
     /// A key as a word of a filter, or as its end.

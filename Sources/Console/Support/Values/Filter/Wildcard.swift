@@ -37,12 +37,6 @@ struct Wildcard: Sendable {
         glob = KeyGlob(around.map { read(String($0)) }, isRooted: isRooted)
     }
 
-    /// Exactly these bytes.
-    init(bytes: [UInt8]) {
-        (source, parts, start) = ("", [], bytes)
-        (forms, typed, unescaped) = (SearchedForms(for: bytes), [TextSearch(bytes)], nil)
-    }
-
     var isLiteral: Bool { parts == [source] && glob == nil }
 
     /// A key is typed as it is drawn, with escapes.
