@@ -25,18 +25,6 @@ public struct AccessControl: Hashable, Sendable {
         }
     }
 
-    /// A call that the servers refused because a permission is missing.
-    public struct Refusal: Hashable, Sendable {
-        /// The missing answer: "list of users".
-        public var what: String
-        public var reason: String
-
-        public init(what: String, reason: String) {
-            self.what = what
-            self.reason = reason
-        }
-    }
-
     /// nil: not known.
     public var isEnabled: Bool?
     /// Number of changes to users, roles and permissions. nil: not reported (etcd 3.4, or a missing permission).
@@ -46,7 +34,8 @@ public struct AccessControl: Hashable, Sendable {
     /// Ascending, as are the roles.
     public var users: [User] = []
     public var roles: [Role] = []
-    public var refusals: [Refusal] = []
+    /// The responses that the servers refused because a permission is missing: "list of users".
+    public var refusals: [String] = []
     /// Whether all details that the console reads have arrived.
     public var isComplete = false
     /// The reason why nothing is known. nil: something is known.

@@ -1,3 +1,5 @@
+import Algorithms
+
 /// A reason to doubt an input: its text can be read, but may not be what the person means. `Safeguard` decides which plans it stops.
 package struct Doubt: Hashable, Sendable {
     /// The raw value accepts the doubt on the command line: `--accept no-values`.
@@ -104,8 +106,7 @@ package struct Safeguard: Hashable, Sendable {
         let losses = [(effect.overwritten, "overwritten"), (effect.removed, "removed")].filter { $0.0 > 0 }.map { "\(Format.plural(Int64($0.0), effect.noun)) would be \($0.1)" }
         let reason = (objections.map(\.text) + losses).joined(separator: "; ")
         guard let flag else { return reason + ". Nothing was written" }
-        var names: [String] = []
-        for doubt in objections where !names.contains(doubt.kind.rawValue) { names.append(doubt.kind.rawValue) }
+        let names = objections.map(\.kind.rawValue).uniqued()
         return "\(reason). Nothing was written; \(flag) \(names.joined(separator: ",")) writes all the same"
     }
 }

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckKeyIndex
 
 extension KeyBounds {
     /// All keys that begin with `start`.
@@ -50,11 +51,7 @@ public struct KeyAccess: Hashable, Sendable {
 
     /// The readable parts of `[low, high)`, ascending.
     public func parts(from low: Key, to high: Key?) -> [KeyBounds] {
-        keys.intervals.compactMap { interval in
-            let start = max(low, Key(interval.start)), ends = [interval.end.map { Key($0) }, high].compactMap(\.self)
-            let part = KeyBounds(start: start.bytes, end: ends.min()?.bytes)
-            return part.isEmpty ? nil : part
-        }
+        keys.intervals.compactMap(KeyBounds(start: low.bytes, end: high?.bytes).intersection)
     }
 
     /// The directories that contain the readable keys, as the top of the tree. Empty if the whole key space is readable: then the tree begins with the first

@@ -54,10 +54,10 @@ package enum KeyNotation {
                 continue
             }
             if end - index > 1 { throw problem(source, index, #"before an x, write each backslash as \x5c"#) }
-            guard end + 2 < source.count, let high = digit(source[end + 1]), let low = digit(source[end + 2]) else {
+            guard end + 2 < source.count, let byte = Hexadecimal.number(source[end + 1...end + 2]) else {
                 throw problem(source, index, #"\x needs two hex digits; a backslash is \x5c"#)
             }
-            result.append(high << 4 | low)
+            result.append(UInt8(byte))
             index = end + 3
         }
         return result
@@ -79,15 +79,6 @@ package enum KeyNotation {
             if index > 0 { return bytes[index - 1] == blank }
             if bytes.contains(blank) { return true }
             return bytes.count > 1 && "0123456789-#".utf8.contains(bytes[1]) && !bytes.contains(UInt8(ascii: "/"))
-        }
-    }
-
-    private static func digit(_ byte: UInt8) -> UInt8? {
-        switch byte {
-        case 0x30...0x39: byte - 0x30
-        case 0x41...0x46: byte - 0x41 + 10
-        case 0x61...0x66: byte - 0x61 + 10
-        default: nil
         }
     }
 

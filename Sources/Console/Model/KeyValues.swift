@@ -6,12 +6,6 @@ import Base
 
 // The console uses the client library's types for keys and their changes.
 extension KeyValue {
-    package init(summary: KeySummary, value: [UInt8]) {
-        self.init(
-            key: summary.key.bytes, value: value, createRevision: summary.createRevision,
-            modRevision: summary.modRevision, version: summary.version, lease: summary.lease)
-    }
-
     /// The key, as the tree and the lists hold it.
     package var path: Key { Key(key) }
 

@@ -61,17 +61,6 @@ public struct NodeSample: Hashable, Codable, Sendable {
         /// Round trip of the last heartbeat or append, microseconds; nil when none was measured.
         public var roundTripMicroseconds: Int?
         public var isActive: Bool
-
-        public init(id: MemberID, phase: Phase, match: UInt64, next: UInt64, inFlightMessages: Int, inFlightBytes: Int, roundTripMicroseconds: Int?, isActive: Bool) {
-            self.id = id
-            self.phase = phase
-            self.match = match
-            self.next = next
-            self.inFlightMessages = inFlightMessages
-            self.inFlightBytes = inFlightBytes
-            self.roundTripMicroseconds = roundTripMicroseconds
-            self.isActive = isActive
-        }
     }
 
     public var node: MemberID
@@ -79,29 +68,29 @@ public struct NodeSample: Hashable, Codable, Sendable {
     public var role: MemberState.Role
     public var term: Term
     /// 0: has not voted in this term.
-    public var vote: MemberID
+    public var vote: MemberID = 0
     /// 0: none known.
-    public var leader: MemberID
-    public var commit: UInt64
-    public var applied: UInt64
-    public var lastIndex: UInt64
+    public var leader: MemberID = 0
+    public var commit: UInt64 = 0
+    public var applied: UInt64 = 0
+    public var lastIndex: UInt64 = 0
     /// Last index that is durable on this node.
-    public var durable: UInt64
+    public var durable: UInt64 = 0
     /// Until the election timer fires; nil for a leader.
     public var timerLeftMicroseconds: Int64?
     /// The whole length of the timer that is running now.
     public var timerLengthMicroseconds: Int64?
-    public var uncommittedBytes: Int
+    public var uncommittedBytes = 0
     /// Entries committed, not applied.
-    public var unapplied: Int
+    public var unapplied = 0
     /// Log batches that wait for the disk thread or are being written.
-    public var diskQueue: Int
+    public var diskQueue = 0
     /// Requests that wait for a leader, a read round or their commit.
-    public var pendingRequests: Int
+    public var pendingRequests = 0
     /// Only at the leader.
-    public var peers: [Peer]
+    public var peers: [Peer] = []
     /// Time requests spent in each stage since the sample before.
-    public var stages: [StageLatency]
+    public var stages: [StageLatency] = []
     /// nil: not reported, or not recorded.
     public var memory: Memory?
     /// The slowest writes and reads since the sample before. nil: none, or not recorded.
@@ -119,34 +108,6 @@ public struct NodeSample: Hashable, Codable, Sendable {
         public var usedBytes: Int
         /// The uses that have reached their part, as `/metrics` names them.
         public var fullUses: [String]
-
-        public init(budgetBytes: Int, usedBytes: Int, fullUses: [String]) {
-            self.budgetBytes = budgetBytes
-            self.usedBytes = usedBytes
-            self.fullUses = fullUses
-        }
-    }
-
-    public init(node: MemberID, atMicroseconds: Int64, role: MemberState.Role, term: Term, vote: MemberID = 0, leader: MemberID = 0, commit: UInt64 = 0, applied: UInt64 = 0, lastIndex: UInt64 = 0, durable: UInt64 = 0,
-                timerLeftMicroseconds: Int64? = nil, timerLengthMicroseconds: Int64? = nil, uncommittedBytes: Int = 0, unapplied: Int = 0, diskQueue: Int = 0, pendingRequests: Int = 0, peers: [Peer] = [], stages: [StageLatency] = []) {
-        self.node = node
-        self.atMicroseconds = atMicroseconds
-        self.role = role
-        self.term = term
-        self.vote = vote
-        self.leader = leader
-        self.commit = commit
-        self.applied = applied
-        self.lastIndex = lastIndex
-        self.durable = durable
-        self.timerLeftMicroseconds = timerLeftMicroseconds
-        self.timerLengthMicroseconds = timerLengthMicroseconds
-        self.uncommittedBytes = uncommittedBytes
-        self.unapplied = unapplied
-        self.diskQueue = diskQueue
-        self.pendingRequests = pendingRequests
-        self.peers = peers
-        self.stages = stages
     }
 }
 
@@ -163,25 +124,62 @@ public struct StageLatency: Hashable, Codable, Sendable {
         case quorumWait
         case apply
         case backendCommit
-
-        public var title: String {
-            switch self {
-            case .queue: "queue"
-            case .logWrite: "wal fsync"
-            case .replicate: "replicate"
-            case .quorumWait: "quorum wait"
-            case .apply: "apply"
-            case .backendCommit: "backend commit"
-            }
-        }
     }
 
     public var stage: Stage
     public var histogram: LatencyHistogram
+}
 
-    public init(stage: Stage, histogram: LatencyHistogram) {
-        self.stage = stage
-        self.histogram = histogram
+extension NodeSample {
+    package init(_ state: ObservedState, node: MemberID, correction: Int64) {
+        self.init(
+            node: node, atMicroseconds: state.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction,
+            role: MemberState.Role(state.role), term: state.term, vote: state.vote, leader: state.leader,
+            commit: state.commit.rawValue, applied: state.applied.rawValue, lastIndex: state.last.rawValue,
+            durable: state.durable.rawValue, timerLeftMicroseconds: state.timerLeft.map { $0.nanoseconds / 1_000 },
+            timerLengthMicroseconds: state.timerLength.map { $0.nanoseconds / 1_000 },
+            uncommittedBytes: state.uncommittedBytes, unapplied: state.unappliedEntries, diskQueue: state.diskQueue,
+            pendingRequests: state.pendingRequests, peers: state.peers.map(Peer.init),
+            stages: state.stages.map(StageLatency.init))
+        memory = state.memory.map {
+            Memory(budgetBytes: $0.budgetBytes, usedBytes: $0.usedBytes, fullUses: $0.fullUses)
+        }
+        ways = state.ways.isEmpty ? nil : state.ways
+        reading = state.reading.map { StageLatency($0).histogram }
+        self = bounded
+    }
+}
+
+extension NodeSample.Peer {
+    init(_ peer: ObservedState.Peer) {
+        let phase: Phase = switch peer.phase {
+        case .probe: .probe
+        case .replicate: .replicate
+        case .snapshot: .snapshot
+        }
+        self.init(
+            id: peer.id, phase: phase, match: peer.match.rawValue, next: peer.next.rawValue,
+            inFlightMessages: peer.inFlightMessages, inFlightBytes: peer.inFlightBytes,
+            roundTripMicroseconds: peer.roundTrip.map { Int($0.nanoseconds / 1_000) }, isActive: peer.isActive)
+    }
+}
+
+extension StageLatency {
+    init(_ latency: ObservedState.StageLatency) {
+        let stage: Stage = switch latency.stage {
+        case .queue: .queue
+        case .logWrite: .logWrite
+        case .replicate: .replicate
+        case .quorumWait: .quorumWait
+        case .apply: .apply
+        case .backendCommit: .backendCommit
+        }
+        // The service uses the buckets of `fineBounds`.
+        var histogram = LatencyHistogram()
+        let last = histogram.boundsMicroseconds.count
+        histogram.add(pairs: latency.buckets.flatMap { [$0.0.clamped(to: 0...last), $0.1] })
+        histogram.sumMicroseconds = latency.sumMicroseconds
+        self.init(stage: stage, histogram: histogram.bounded)
     }
 }
 

@@ -14,12 +14,6 @@ package enum PastPhrase: Hashable, Sendable {
         package var description: String
     }
 
-    /// nil: `read` refuses the text.
-    package init?(_ text: String, now: Moment, zone: ZoneRules) {
-        guard let phrase = try? Self.read(text, now: now, zone: zone) else { return nil }
-        self = phrase
-    }
-
     /// - Throws: if the text does not name exactly one point. The error says what to write.
     package static func read(_ text: String, now: Moment, zone: ZoneRules) throws(NotATime) -> PastPhrase {
         if let phrase = try recognize(text, now: now, zone: zone) { return phrase }

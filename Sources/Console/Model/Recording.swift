@@ -41,39 +41,20 @@ public struct RecordedEvent: Sendable {
     }
 
     /// Whether recordings contain the event. They contain reports about the cluster, but not the answers to a person's requests.
-    public static func belongs(_ event: DataEvent) -> Bool { kind(of: event) != nil }
+    public static func belongs(_ event: DataEvent) -> Bool {
+        switch event {
+        case .cluster, .events, .workload, .raft, .samples, .metrics, .canary, .isCanaryOn, .canaryCheck, .faults,
+            .faultSupport, .logs, .scenario, .alerts, .writes, .stalledReads, .measured, .timings, .frames, .time,
+            .harm:
+            true
+        case .clients(let news): news.recorded != nil
+        default: false
+        }
+    }
 
     private enum Kind: String, CodingKey {
         case t, cluster, events, workload, raft, samples, metrics, canary, canaryOn, canaryCheck, faults, faultSupport, logs, scenario, alerts, writes, stalledReads
         case clients, measured, timings, frames, time, harm
-    }
-
-    private static func kind(of event: DataEvent) -> Kind? {
-        switch event {
-        case .cluster: .cluster
-        case .events: .events
-        case .workload: .workload
-        case .raft: .raft
-        case .samples: .samples
-        case .metrics: .metrics
-        case .canary: .canary
-        case .isCanaryOn: .canaryOn
-        case .canaryCheck: .canaryCheck
-        case .faults: .faults
-        case .faultSupport: .faultSupport
-        case .logs: .logs
-        case .scenario: .scenario
-        case .alerts: .alerts
-        case .writes: .writes
-        case .stalledReads: .stalledReads
-        case .measured: .measured
-        case .timings: .timings
-        case .frames: .frames
-        case .time: .time
-        case .harm: .harm
-        case .clients(let news): news.recorded == nil ? nil : .clients
-        default: nil
-        }
     }
 }
 
@@ -84,7 +65,6 @@ extension RecordedEvent: Codable {
         // Up to 1.1.0, some lines have an empty `events` beside their kind.
         let kinds: [Kind] = line.allKeys.filter { $0 != .t }
         guard let kind = kinds.first(where: { $0 != .events }) ?? kinds.first else {
-            event = .cluster(ClusterState(name: "", kind: .attached))
             throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no known kind"))
         }
         let event: DataEvent = switch kind {
@@ -119,30 +99,30 @@ extension RecordedEvent: Codable {
     public func encode(to encoder: any Encoder) throws {
         var line = encoder.container(keyedBy: Kind.self)
         try line.encode(at.milliseconds, forKey: .t)
-        guard let kind = RecordedEvent.kind(of: event) else { preconditionFailure("\(event) is not recorded") }
+        precondition(RecordedEvent.belongs(event), "\(event) is not recorded")
         switch event {
-        case .cluster(let state): try line.encode(state, forKey: kind)
-        case .events(let events): try line.encode(events, forKey: kind)
-        case .workload(let sample): try line.encode(sample, forKey: kind)
-        case .raft(let events): try line.encode(events, forKey: kind)
-        case .samples(let samples): try line.encode(samples, forKey: kind)
-        case .metrics(let samples): try line.encode(samples, forKey: kind)
-        case .canary(let writes): try line.encode(writes.map(CompactWrite.init), forKey: kind)
-        case .isCanaryOn(let isOn): try line.encode(isOn, forKey: kind)
-        case .canaryCheck(let check): try line.encode(check, forKey: kind)
-        case .faults(let faults): try line.encode(faults, forKey: kind)
-        case .faultSupport(let support): try line.encode(support, forKey: kind)
-        case .logs(let lines): try line.encode(lines.map(\.recorded), forKey: kind)
-        case .scenario(let progress): try line.encode(progress, forKey: kind)
-        case .alerts(let news): try line.encode(news.active, forKey: kind)
-        case .writes(let sample): try line.encode(sample, forKey: kind)
-        case .stalledReads(let reads): try line.encode(reads, forKey: kind)
-        case .measured(let measurements): try line.encode(measurements, forKey: kind)
-        case .clients(let news): try line.encode(news.recorded, forKey: kind)
-        case .timings(let reads): try line.encode(reads, forKey: kind)
-        case .frames(let frames): try line.encode(frames, forKey: kind)
-        case .time(let time): try line.encode(time, forKey: kind)
-        case .harm(let accounts): try line.encode(accounts, forKey: kind)
+        case .cluster(let state): try line.encode(state, forKey: .cluster)
+        case .events(let events): try line.encode(events, forKey: .events)
+        case .workload(let sample): try line.encode(sample, forKey: .workload)
+        case .raft(let events): try line.encode(events, forKey: .raft)
+        case .samples(let samples): try line.encode(samples, forKey: .samples)
+        case .metrics(let samples): try line.encode(samples, forKey: .metrics)
+        case .canary(let writes): try line.encode(writes.map(CompactWrite.init), forKey: .canary)
+        case .isCanaryOn(let isOn): try line.encode(isOn, forKey: .canaryOn)
+        case .canaryCheck(let check): try line.encode(check, forKey: .canaryCheck)
+        case .faults(let faults): try line.encode(faults, forKey: .faults)
+        case .faultSupport(let support): try line.encode(support, forKey: .faultSupport)
+        case .logs(let lines): try line.encode(lines.map(\.recorded), forKey: .logs)
+        case .scenario(let progress): try line.encode(progress, forKey: .scenario)
+        case .alerts(let news): try line.encode(news.active, forKey: .alerts)
+        case .writes(let sample): try line.encode(sample, forKey: .writes)
+        case .stalledReads(let reads): try line.encode(reads, forKey: .stalledReads)
+        case .measured(let measurements): try line.encode(measurements, forKey: .measured)
+        case .clients(let news): try line.encode(news.recorded, forKey: .clients)
+        case .timings(let reads): try line.encode(reads, forKey: .timings)
+        case .frames(let frames): try line.encode(frames, forKey: .frames)
+        case .time(let time): try line.encode(time, forKey: .time)
+        case .harm(let accounts): try line.encode(accounts, forKey: .harm)
         default: break
         }
     }

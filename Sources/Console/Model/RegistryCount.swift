@@ -31,12 +31,10 @@ public struct RegistryCount: Hashable, Sendable {
 
     public struct Object: Hashable, Sendable {
         public var key: Key
-        public var resource: String
         public var bytes: Int
 
-        public init(key: Key, resource: String, bytes: Int) {
+        public init(key: Key, bytes: Int) {
             self.key = key
-            self.resource = resource
             self.bytes = bytes
         }
     }

@@ -42,8 +42,6 @@ package struct KeyDoubts: Hashable, Codable, Sendable {
     /// Doubtful at any revision, and also if they are absent.
     package var keys: Set<[UInt8]> = []
 
-    package init() {}
-
     package var isEmpty: Bool { revisions.isEmpty && keys.isEmpty }
 
     /// Adds the keys whose last change is in the range.

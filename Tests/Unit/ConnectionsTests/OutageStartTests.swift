@@ -1,9 +1,9 @@
 import Base
-import QuarterdeckModel
 import Server
 import Testing
 
 @testable import QuarterdeckConnections
+@testable import QuarterdeckModel
 @testable import QuarterdeckMonitoring
 
 /// An outage begins with the loss that has led to the election, and not with an earlier one that has passed.
@@ -119,7 +119,7 @@ import Testing
         }
         knowledge.apply(.members(members, isChange: false), at: .epoch)
         func poll(_ member: MemberID, leader: MemberID, term: Term = 2, at milliseconds: Int64) {
-            let response = StatusResponse(
+            let response = statusResponse(
                 member: member, leader: leader, term: term, raftIndex: 9 + term.rawValue, appliedIndex: 9, revision: 5,
                 version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false,
                 latency: .microseconds(300))

@@ -40,7 +40,7 @@ import Testing
             (own.isEnabled, own.you, own.isComplete) = (true, "web", true)
             own.users = session.cluster.accounts.control.users.filter { $0.name == "web" }
             own.roles = session.cluster.accounts.control.roles.filter { $0.name != "builder" }
-            own.refusals = ["list of users", "list of roles"].map { AccessControl.Refusal(what: $0, reason: "etcdserver: permission denied") }
+            own.refusals = ["list of users", "list of roles"]
             session.cluster.accounts.control = own
         case .unknown:
             var none = AccessControl()

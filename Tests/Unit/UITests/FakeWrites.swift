@@ -134,3 +134,11 @@ struct Unexpected: Error, CustomStringConvertible {
 
     init(_ value: Any) { description = "\(value)" }
 }
+
+extension KeyValue {
+    init(summary: KeySummary, value: [UInt8]) {
+        self.init(
+            key: summary.key.bytes, value: value, createRevision: summary.createRevision,
+            modRevision: summary.modRevision, version: summary.version, lease: summary.lease)
+    }
+}

@@ -177,7 +177,8 @@ import Testing
             count.kinds.append(kind)
         }
         count.largest = (0..<40).map {
-            RegistryCount.Object(key: Key("/registry/example.com/rolls/default/roll-\($0)"), resource: "rolls.example.com", bytes: 1_400_000 - $0 * 30_000)
+            RegistryCount.Object(
+                key: Key("/registry/example.com/rolls/default/roll-\($0)"), bytes: 1_400_000 - $0 * 30_000)
         }
         (count.counted, count.total, count.isFinished) = (27_082 * share / 100, 27_082, share == 100)
         return count

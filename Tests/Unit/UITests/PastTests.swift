@@ -9,6 +9,10 @@ import Testing
 @Suite struct PastTests {
     private static let now = Moment(milliseconds: 1_763_923_327_000)
 
+    private static func phrase(_ text: String, zone: ZoneRules) -> PastPhrase? {
+        try? PastPhrase.read(text, now: now, zone: zone)
+    }
+
     /// A cluster whose keys changed since revision `then`.
     private static func open() -> (session: Session, then: Revision) {
         var session = Session(Size(columns: 120, rows: 36))
@@ -38,29 +42,30 @@ import Testing
             ("2024/02/29", .time(Moment(milliseconds: 1_709_164_800_000))), ("02/29/2024", .time(Moment(milliseconds: 1_709_164_800_000))),
             ("29/02/2024 00:01", .time(Moment(milliseconds: 1_709_164_860_000))), ("48.102", .revision(48_102)), ("1.5h", .time(now.earlier(by: .minutes(90)))),
         ] as [(String, PastPhrase)])
-    func phrases(text: String, expected: PastPhrase) { #expect(PastPhrase(text, now: Self.now, zone: 0) == expected) }
+    func phrases(text: String, expected: PastPhrase) { #expect(Self.phrase(text, zone: 0) == expected) }
 
     @Test(arguments: [
         "0", "yesterday", "25:00", "12:61", "5 parsecs", "20", "m", "1.5x", "23.13.2026", "23.12.2", "48,1", "99999999999999999999", "backup.db", "2025-02-29", "2025-13-01 10:00",
         "2025-11-23 24:00",
     ])
     func whatIsNoPointInTheKeysPast(text: String) {
-        let phrase = PastPhrase(text, now: Self.now, zone: 0)
+        let phrase = Self.phrase(text, zone: 0)
         #expect(phrase == (text == "20" ? .revision(20) : nil))
     }
 
     /// Never read as one of the two.
     @Test(arguments: [("01/02/2024", "2024-01-02 or 2024-02-01"), ("3-4-2024 10:00", "2024-03-04 or 2024-04-03"), ("20240102", "2024-01-02 or #20240102")])
     func whatCouldBeTwoThingsIsAskedFor(text: String, forms: String) {
-        #expect(PastPhrase(text, now: Self.now, zone: 0) == nil)
+        #expect(Self.phrase(text, zone: 0) == nil)
         #expect(PastPhrase.question(text)?.contains(forms) == true)
         #expect(PastPhrase.question("2024-01-02") == nil && PastPhrase.question("48102") == nil && PastPhrase.question("#20240102") == nil)
     }
 
     /// 18:42:07 UTC, in a zone an hour ahead.
     @Test func aTimeOfDayIsTheLastOneOfThatName() {
-        #expect(PastPhrase("19:40", now: Self.now, zone: 3_600) == .time(Self.now.earlier(by: .seconds(127))))
-        #expect(PastPhrase("19:43", now: Self.now, zone: 3_600) == .time(Self.now.later(by: .milliseconds(-127_000 + 180_000 - 86_400_000))))
+        #expect(Self.phrase("19:40", zone: 3_600) == .time(Self.now.earlier(by: .seconds(127))))
+        let yesterday = Self.now.later(by: .milliseconds(-127_000 + 180_000 - 86_400_000))
+        #expect(Self.phrase("19:43", zone: 3_600) == .time(yesterday))
     }
 
     @Test func theWholeTreeIsAsItWasAndNothingIsWrittenThere() {

@@ -1,3 +1,5 @@
+import Algorithms
+
 /// One of the statements that make a cluster healthy, with its evidence.
 package struct Claim: Hashable, Sendable {
     package enum Kind: String, CaseIterable, Hashable, Sendable {
@@ -51,10 +53,10 @@ extension Gap {
         byReason(gaps).map { "\(Format.list($0.nouns)) (\($0.reason))" }
     }
 
-    package static func nouns(_ gaps: [Gap]) -> String { Format.list(distinct(byReason(gaps).flatMap(\.nouns))) }
+    package static func nouns(_ gaps: [Gap]) -> String { Format.list(Array(byReason(gaps).flatMap(\.nouns).uniqued())) }
 
     private static func byReason(_ gaps: [Gap]) -> [(reason: String, nouns: [String])] {
-        distinct(gaps.map(\.reason)).map { reason in
+        gaps.map(\.reason).uniqued().map { reason in
             let group = gaps.filter { $0.reason == reason }
             let claims = Set(group.map(\.claim))
             // A list of nine topics would hide that they have one cause.
@@ -62,12 +64,7 @@ extension Gap {
                 return (reason, ["the state of \(member)"])
             }
             let isAll = claims.isSuperset(of: [.identity, .data, .service])
-            return (reason, isAll ? ["the cluster's state"] : distinct(group.map(\.noun)))
+            return (reason, isAll ? ["the cluster's state"] : Array(group.map(\.noun).uniqued()))
         }
-    }
-
-    private static func distinct(_ words: [String]) -> [String] {
-        var seen: Set<String> = []
-        return words.filter { seen.insert($0).inserted }
     }
 }

@@ -93,6 +93,4 @@ public struct StalledRead: Hashable, Codable, Sendable {
 
     public var node: MemberID
     public var askedAt: Moment
-
-    package init(node: MemberID, askedAt: Moment) { (self.node, self.askedAt) = (node, askedAt) }
 }

@@ -86,14 +86,14 @@ struct AccessCommands: SessionPart {
         do {
             control.users = try await client.users().map { AccessControl.User(name: UserName($0)) }
         } catch let error as EtcdError where Self.isAboutRights(error) {
-            control.refusals.append(AccessControl.Refusal(what: "list of users", reason: error.description))
+            control.refusals.append("list of users")
             // Every user may read their own entry.
             control.users = control.you.map { [AccessControl.User(name: $0)] } ?? []
         }
         do {
             control.roles = try await client.roles().map { AccessControl.Role(name: RoleName($0)) }
         } catch let error as EtcdError where Self.isAboutRights(error) {
-            control.refusals.append(AccessControl.Refusal(what: "list of roles", reason: error.description))
+            control.refusals.append("list of roles")
         }
         control.users.sort { $0.name < $1.name }
         control.roles.sort { $0.name < $1.name }

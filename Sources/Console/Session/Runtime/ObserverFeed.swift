@@ -118,10 +118,7 @@ final class ObserverFeed: Sendable {
     }
 
     private func flush() {
-        let samples = pending.withLock { pending in
-            defer { pending.samples = [] }
-            return pending.samples
-        }
+        let samples = pending.withLock { exchange(&$0.samples, with: []) }
         guard !samples.isEmpty else { return }
         mailbox.post(.samples(samples))
         observer.send(.report(.samples(samples)))
@@ -181,21 +178,6 @@ extension RaftEvent {
 }
 
 extension NodeSample {
-    init(_ state: ObservedState, node: MemberID, correction: Int64) {
-        self = NodeSample(node: node, atMicroseconds: state.time.wallMicroseconds.clamped(to: Bounds.microseconds) + correction, role: MemberState.Role(state.role), term: state.term,
-                  vote: state.vote, leader: state.leader, commit: state.commit.rawValue, applied: state.applied.rawValue,
-                  lastIndex: state.last.rawValue, durable: state.durable.rawValue, timerLeftMicroseconds: state.timerLeft.map { $0.nanoseconds / 1_000 },
-                  timerLengthMicroseconds: state.timerLength.map { $0.nanoseconds / 1_000 }, uncommittedBytes: state.uncommittedBytes,
-                  unapplied: state.unappliedEntries, diskQueue: state.diskQueue, pendingRequests: state.pendingRequests,
-                  peers: state.peers.map(Peer.init), stages: state.stages.map(StageLatency.init))
-        memory = state.memory.map {
-            Memory(budgetBytes: $0.budgetBytes, usedBytes: $0.usedBytes, fullUses: $0.fullUses)
-        }
-        ways = state.ways.isEmpty ? nil : state.ways
-        reading = state.reading.map { StageLatency($0).histogram }
-        self = bounded
-    }
-
     /// Adds the latencies of an earlier sample that this one replaces.
     fileprivate mutating func addLatencies(of earlier: NodeSample) {
         stages = Self.sum(earlier.stages, stages)
@@ -211,36 +193,5 @@ extension NodeSample {
             if let place = sum.firstIndex(where: { $0.stage == latency.stage }) { sum[place].histogram.add(latency.histogram) } else { sum.append(latency) }
         }
         return sum
-    }
-}
-
-extension NodeSample.Peer {
-    init(_ peer: ObservedState.Peer) {
-        let phase: Phase = switch peer.phase {
-        case .probe: .probe
-        case .replicate: .replicate
-        case .snapshot: .snapshot
-        }
-        self.init(id: peer.id, phase: phase, match: peer.match.rawValue, next: peer.next.rawValue, inFlightMessages: peer.inFlightMessages,
-                  inFlightBytes: peer.inFlightBytes, roundTripMicroseconds: peer.roundTrip.map { Int($0.nanoseconds / 1_000) }, isActive: peer.isActive)
-    }
-}
-
-extension StageLatency {
-    init(_ latency: ObservedState.StageLatency) {
-        let stage: Stage = switch latency.stage {
-        case .queue: .queue
-        case .logWrite: .logWrite
-        case .replicate: .replicate
-        case .quorumWait: .quorumWait
-        case .apply: .apply
-        case .backendCommit: .backendCommit
-        }
-        // The service uses the buckets of `fineBounds`.
-        var histogram = LatencyHistogram()
-        let last = histogram.boundsMicroseconds.count
-        histogram.add(pairs: latency.buckets.flatMap { [$0.0.clamped(to: 0...last), $0.1] })
-        histogram.sumMicroseconds = latency.sumMicroseconds
-        self.init(stage: stage, histogram: histogram.bounded)
     }
 }

@@ -51,7 +51,8 @@ extension AccessScreen {
             return Sentence(
                 .warning, "Authentication is ON, and this console has not logged in.", "Authentication is ON.", facts: [[Span("i", .key, .bold), Span(" logs in", .dim)]])
         case true?:
-            let refused = control.refusals.map(\.what).joined(separator: ", "), you = control.you.map { "You are \($0)." } ?? "Your certificate names you."
+            let refused = control.refusals.joined(separator: ", ")
+            let you = control.you.map { "You are \($0)." } ?? "Your certificate names you."
             return Sentence(
                 .good, "Authentication is ON. \(you)", "Authentication is ON.", facts: [.text(age, .dim, keys: ["F5"])],
                 next: refused.isEmpty ? nil : Sentence.Line(tone: .warning, texts: ["The cluster refused to show: \(refused)"]))
@@ -196,7 +197,6 @@ extension AccessScreen {
         } catch { remark = Span(error.description, .warn) }
         let users = keys == nil || state.control == nil ? [] : state.users
         func verdict(_ user: AccessControl.User, _ act: AccessControl.Operation) -> AccessControl.Verdict { state.control!.verdict(on: keys!, for: act, by: user) }
-        func word(_ verdict: AccessControl.Verdict) -> TableCell { .text(Self.word(verdict.extent), Self.slot(verdict.extent), .bold) }
         let columns: [Column<AccessControl.User>] = [
             Column("USER", min(24, max(12, (rect.columns - 2) / 5)), rank: 0) { .text($0.name.text) },
             Column("READ", 5, rank: 1) { word(verdict($0, .read)) }, Column("WRITE", 5, rank: 2) { word(verdict($0, .write)) },
@@ -220,20 +220,12 @@ extension AccessScreen {
         canvas.spans([remark], x + width + 2, inside.row, width: inside.endColumn - x - width - 2)
     }
 
-    private static func word(_ extent: AccessControl.Verdict.Extent) -> String {
-        switch extent {
-        case .all: "yes"
-        case .part: "part"
-        case .none: "no"
-        case .unknown: "?"
-        }
-    }
-
-    private static func slot(_ extent: AccessControl.Verdict.Extent) -> Slot {
-        switch extent {
-        case .all: .ok
-        case .part: .text
-        case .none, .unknown: .dim
+    private func word(_ verdict: AccessControl.Verdict) -> TableCell {
+        switch verdict.extent {
+        case .all: .text("yes", .ok, .bold)
+        case .part: .text("part", .text, .bold)
+        case .none: .text("no", .dim, .bold)
+        case .unknown: .text("?", .dim, .bold)
         }
     }
 

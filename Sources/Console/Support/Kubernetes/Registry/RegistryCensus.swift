@@ -41,7 +41,8 @@ package struct RegistryCensus: Sendable {
         kinds[resource]!.sum.add(bytes, isFresh: createRevision > freshSince)
         if let namespace = place?.namespace { add(bytes, to: namespace, of: resource) }
         if largest.count == RegistryCensus.largestLimit, bytes <= largest[largest.count - 1].bytes { return }
-        largest.insert(RegistryCount.Object(key: key, resource: resource, bytes: bytes), at: largest.firstIndex { $0.bytes < bytes } ?? largest.count)
+        let rank = largest.firstIndex { $0.bytes < bytes } ?? largest.count
+        largest.insert(RegistryCount.Object(key: key, bytes: bytes), at: rank)
         if largest.count > RegistryCensus.largestLimit { largest.removeLast() }
     }
 
