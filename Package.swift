@@ -188,7 +188,7 @@ let console = [
     module("Console/Support/Processes", ["CProcesses", "Platform", "DequeModule", "NIOCore", "NIOPosix"]),
     module("Console/Support/YAML", ["CYAML"], settings: core),
     module("Console/Shop", ["Client"]),
-    module("Console/Incidents", ["Base", "MemberLogs", "Model", "Monitoring"]),
+    module("Console/Incidents", ["Base", "MemberLogs", "Model", "Monitoring", "Algorithms"]),
     module(
         "Console/Support/Kubernetes", ["Base", "CIncluded", "Model", "Platform", "YAML"],
         exclude: ["DESIGN.md", "fields.txt", "make-fields"]),
@@ -356,6 +356,7 @@ let tools = [
         ]),
     support("TestLedger", ["Base", "Ledger", "Wire", "SwiftProtobuf"]),
     support("TestSession", ["Session", "TestSupport"]),
+    support("TestStore", ["Base", "Store"]),
     support("TestTime", ["System"]),
     support("RawHTTP2"),
     support("RawClient", ["Base", "GRPC", "RawHTTP2", "Wire", "NIOConcurrencyHelpers", "NIOCore", "NIOPosix"]),
@@ -404,7 +405,7 @@ let suites = [
             "GatewayJSON", "KeyScreens", "Kubernetes", "Log", "MemberLogs", "Model", "Monitoring", "Playground", "Raft", "Replica",
             "ScreenKit", "Serve", "Server", "Session", "Store", "TLS", "Terminal", "TestCertificates", "UI", "Widgets",
             "CommandKit", "ConsoleCommands", "Values", "Wire", "ArgumentParser", "Logging", "NIOCore", "NIOEmbedded",
-            "NIOHTTP1", "NIOPosix",
+            "NIOHTTP1", "NIOPosix", "TestStore",
         ], exclude: ["README.md", "Corpus"]),
     tests("GRPCTests", ["Base", "CNghttp2", "GRPC", "RawHTTP2", "Wire"]),
     tests("IncidentsTests", ["Base", "Incidents", "MemberLogs", "Model", "Monitoring"]),
@@ -444,7 +445,7 @@ let suites = [
         [
             "Auth", "Base", "BoltFile", "CNghttp2", "Client", "Crypto", "GRPC", "GatewayJSON", "Log", "PosixDisk",
             "QuarterdeckClient", "QuarterdeckCluster", "Raft", "RawClient", "RawHTTP2", "Replica", "Server", "Store",
-            "TLS", "TestCertificates", "Wire", "Logging", "NIOConcurrencyHelpers", "NIOCore",
+            "TLS", "TestCertificates", "TestStore", "Wire", "Logging", "NIOConcurrencyHelpers", "NIOCore",
             "NIOEmbedded", "NIOPosix", "NIOTLS",
         ]),
     // `.ci/build-program --libraries` builds only this module, so it depends on both libraries.
@@ -459,10 +460,12 @@ let suites = [
         [
             "Base", "Client", "Connections", "Frames", "Incidents", "MemberLogs", "Model", "Monitoring", "Playground", "Raft",
             "ScreenKit", "Serve", "Server", "Session", "Simulation", "System", "TestLedger", "TestServers", "TestSession",
-            "KeyScreens", "Ledger", "TestTime", "Transfer", "UI", "Widgets", "Wire",
+            "KeyScreens", "Ledger", "Platform", "Processes", "TestTime", "Transfer", "UI", "Widgets", "Wire",
         ]),
-    tests("SimulationTests", ["Auth", "Base", "HistoryCheckers", "Log", "Raft", "Replica", "Simulation", "Store"]),
-    tests("StoreTests", ["Base", "Store"]),
+    tests(
+        "SimulationTests",
+        ["Auth", "Base", "HistoryCheckers", "Log", "Raft", "Replica", "Simulation", "Store", "TestStore"]),
+    tests("StoreTests", ["Base", "Store", "TestStore"]),
     tests("SupportTests", ["Processes", "Runner"]),
     tests("SystemTests", ["Platform", "System"]),
     tests("TLSTests", ["Crypto", "TLS", "TestCertificates", "NIOCore", "NIOEmbedded", "NIOTLS"]),

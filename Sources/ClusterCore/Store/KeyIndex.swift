@@ -12,7 +12,7 @@ struct KeyIndex: Sendable {
     /// Nodes with more key bytes than this split early: huge keys must not make an insertion move megabytes.
     static let maxKeyBytes = 16 << 10
 
-    private var root: IndexNode
+    private(set) var root: IndexNode
 
     init(root: IndexNode = IndexNode(isLeaf: true)) { self.root = root }
 
@@ -82,11 +82,6 @@ struct KeyIndex: Sendable {
         let below = bounds.start.withUnsafeBytes { root.rank($0) }
         guard let end = bounds.end else { return root.live - below }
         return end.withUnsafeBytes { root.rank($0) } - below
-    }
-
-    /// Checks the tree's shape; for tests.
-    func checkInvariants() {
-        _ = root.check(isRoot: true)
     }
 }
 

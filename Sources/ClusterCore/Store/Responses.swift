@@ -74,34 +74,6 @@ public struct RangeResult: Hashable, Sendable {
     public var count: Int64 = 0
 }
 
-public struct PutResult: Hashable, Sendable {
-    public var revision: Revision
-    /// The encoded key-value before the put, if asked for and present.
-    public var previous: [UInt8]?
-}
-
-public struct DeleteRangeResult: Hashable, Sendable {
-    public var revision: Revision
-    public var deleted: Int64 = 0
-    public var previous = EncodedKeyValues()
-}
-
-public struct TxnResult: Hashable, Sendable {
-    public var revision: Revision
-    public var succeeded: Bool
-    public var responses: [OpResult]
-}
-
-/// The answer to one operation of a transaction. Its header carries only a revision; a nested transaction's header is
-/// present and empty. (etcd-api.md §4.4, A.3)
-public indirect enum OpResult: Hashable, Sendable {
-    case none
-    case range(RangeResult)
-    case put(PutResult)
-    case deleteRange(DeleteRangeResult)
-    case txn(TxnResult)
-}
-
 /// `HashKV`'s answer.
 public struct HashKVResult: Hashable, Sendable {
     public var hash: UInt32

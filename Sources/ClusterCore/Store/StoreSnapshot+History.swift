@@ -5,20 +5,10 @@ extension StoreSnapshot {
     /// filter is cheaper than sorting theirs.
     private static let maxKeysByIndex = 256
 
-    /// The changes of `ranges` with from <= revision <= through, whole revisions in (main, sub) order. Stops behind a
-    /// revision once it has looked at `maxRevisions` or gathered `maxBytes` of key-values; at least one revision is covered.
+    /// The changes of `ranges` with from <= revision <= through, whole revisions in (main, sub) order, within `limits`.
+    /// The page ends before a revision that takes more than `limits.largeRevisionBytes`, also the first.
     ///
-    /// Errors: `.compacted` when `from` is below the compact revision (that revision itself can be asked for); `.internal`
-    /// when the backend fails.
-    public func history(
-        of ranges: [KeyRange], from: Revision, through: Revision, maxRevisions: Int = 1_000, maxBytes: Int = 1 << 20,
-        reader: any BackendReader
-    ) throws(ServiceError) -> HistoryPage {
-        let limits = WatchHistoryLimits(revisions: maxRevisions, bytes: maxBytes)
-        return try history(of: ranges, from: from, through: through, limits: limits, reader: reader)
-    }
-
-    /// The same, but the page ends before a revision that takes more than `limits.largeRevisionBytes`, also the first.
+    /// Errors: `.compacted` when `from` is below the compact revision; `.internal` when the backend fails.
     func history(
         of ranges: [KeyRange], from: Revision, through: Revision, limits: WatchHistoryLimits, reader: any BackendReader
     ) throws(ServiceError) -> HistoryPage {

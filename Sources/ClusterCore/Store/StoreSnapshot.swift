@@ -38,22 +38,6 @@ public struct StoreSnapshot: Sendable {
             throw error.serviceError
         }
     }
-
-    /// A transaction that holds only ranges (`TxnRequest.isReadOnly`). Errors as for `range`.
-    public func readOnlyTxn(_ request: TxnRequest, reader: any BackendReader) throws(ServiceError) -> TxnResult {
-        precondition(request.isReadOnly, "a transaction that writes was routed as read-only")
-        do throws(ReadFault) {
-            let path = try choosePath(request, reader: reader)
-            try checkRanges(request, path)
-            let ops = path[0] ? request.success : request.failure
-            var responses: [OpResult] = []
-            responses.reserveCapacity(ops.count)
-            for case .range(let range) in ops { responses.append(.range(try evaluateRange(range, reader: reader))) }
-            return TxnResult(revision: revision, succeeded: path[0], responses: responses)
-        } catch {
-            throw error.serviceError
-        }
-    }
 }
 
 /// Why a read did not succeed.

@@ -101,32 +101,6 @@ package struct WriteAnswer: Sendable {
             }
         }
     }
-
-    /// The answer as a value, however large it is.
-    func result(reader: any BackendReader) throws(ReadFault) -> OpResult { try result(of: outcome, reader) }
-
-    private func result(of outcome: Outcome, _ reader: any BackendReader) throws(ReadFault) -> OpResult {
-        switch outcome {
-        case .none: return .none
-        case .range(let read): return .range(try read.store.evaluateRange(read.request, reader: reader))
-        case .put(let revision, let previous):
-            guard let previous, let after else { return .put(PutResult(revision: revision)) }
-            let value = try after.withValue(previous, reader) { [UInt8]($0) }
-            return .put(PutResult(revision: revision, previous: value))
-        case .deleteRange(let revision, let deleted, let previous):
-            var result = DeleteRangeResult(revision: revision, deleted: deleted)
-            if let previous {
-                var buffer = AnswerBuffer()
-                try previous.store.writeValues(of: previous.request.range, field: 3, reader: reader, into: &buffer)
-                result.previous = EncodedKeyValues(bytes: buffer.writer.bytes, count: Int(deleted))
-            }
-            return .deleteRange(result)
-        case .txn(let revision, let succeeded, let outcomes):
-            var responses: [OpResult] = []
-            for inner in outcomes { responses.append(try result(of: inner, reader)) }
-            return .txn(TxnResult(revision: revision, succeeded: succeeded, responses: responses))
-        }
-    }
 }
 
 extension WriteAnswer.Outcome {

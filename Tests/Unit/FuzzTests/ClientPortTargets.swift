@@ -7,6 +7,7 @@ import NIOEmbedded
 import NIOPosix
 import QuarterdeckAuth
 import QuarterdeckGRPC
+import QuarterdeckTestStore
 import QuarterdeckWire
 import Store
 import Synchronization

@@ -1,5 +1,6 @@
 import Base
 import QuarterdeckGRPC
+import QuarterdeckTestStore
 @testable import Raft
 @testable import Replica
 @testable import Store

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestStore
 @testable import Log
 @testable import Raft
 @testable import Replica

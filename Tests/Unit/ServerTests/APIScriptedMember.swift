@@ -3,6 +3,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import QuarterdeckAuth
+import QuarterdeckTestStore
 @testable import Raft
 @testable import Replica
 @testable import Server

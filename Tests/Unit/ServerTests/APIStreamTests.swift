@@ -3,6 +3,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import QuarterdeckGRPC
 import QuarterdeckTestNeeds
+import QuarterdeckTestStore
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica

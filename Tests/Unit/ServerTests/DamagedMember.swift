@@ -2,6 +2,7 @@ import Base
 import Foundation
 import Log
 import PosixDisk
+import QuarterdeckTestStore
 import Raft
 import Replica
 import Store

@@ -8,6 +8,7 @@ import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica
 import Testing
+@testable import QuarterdeckTestStore
 @testable import Server
 @testable import Store
 

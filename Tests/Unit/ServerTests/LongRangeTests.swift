@@ -1,6 +1,7 @@
 import Base
 import NIOConcurrencyHelpers
 import QuarterdeckGRPC
+import QuarterdeckTestStore
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica

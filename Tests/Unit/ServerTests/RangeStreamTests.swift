@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckGRPC
 import QuarterdeckTestNeeds
+import QuarterdeckTestStore
 import QuarterdeckTestSupport
 import QuarterdeckWire
 import Replica

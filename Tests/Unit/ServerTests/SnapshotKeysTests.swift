@@ -2,6 +2,7 @@ import Base
 import Foundation
 import QuarterdeckBoltFile
 import QuarterdeckTestNeeds
+import QuarterdeckTestStore
 import Store
 import Testing
 @testable import Server

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckSimulation
 import QuarterdeckTestNeeds
+import QuarterdeckTestStore
 import Raft
 import Replica
 import Store

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestStore
 import Store
 import Testing
 

@@ -1,5 +1,6 @@
 import Base
 import Testing
+@testable import QuarterdeckTestStore
 @testable import Store
 
 @Suite struct StoreCodingTests {

@@ -1,4 +1,5 @@
 import Base
+@testable import QuarterdeckTestStore
 @testable import Store
 
 /// The store as a plain list of everything that ever happened: slow and obvious, the oracle of the random tests.

@@ -1,6 +1,7 @@
 import Base
 import QuarterdeckTestNeeds
 import Testing
+@testable import QuarterdeckTestStore
 @testable import Store
 
 /// Random histories on the store and on `StoreModel`: answers, events, reads at every revision, hashes, snapshots that

@@ -1,5 +1,6 @@
 import Base
 import Testing
+@testable import QuarterdeckTestStore
 @testable import Store
 
 /// A store with its backend, driven as a member drives it.

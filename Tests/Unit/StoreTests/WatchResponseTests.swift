@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckTestStore
 import Testing
 @testable import Store
 
