@@ -40,8 +40,6 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
     private var pingDeadline: NIODeadline?
     private var pingSentAt = NIODeadline.uptimeNanoseconds(0)
     private var lastRead = NIODeadline.uptimeNanoseconds(0)
-    /// Time from the last PING to its answer.
-    private(set) var roundTrip: TimeSpan?
 
     /// What is known of this server's answers to requests for progress.
     var progressProbe: ProgressProbe?
@@ -333,7 +331,5 @@ final class ClientConnection: ChannelInboundHandler, GRPCClientDelegate {
         onGoAway(self)
     }
 
-    func session(_ session: GRPCClientSession, pong payload: UInt64) {
-        roundTrip = TimeSpan(nanoseconds: (NIODeadline.now() - .uptimeNanoseconds(payload)).nanoseconds)
-    }
+    func session(_ session: GRPCClientSession, pong payload: UInt64) {}
 }

@@ -38,16 +38,13 @@ public struct RecoveredLog: Sendable {
     public var repair: TailRepair?
     /// Segment files in use.
     public var segmentCount: Int
-    /// Bytes of records read.
-    public var bytesRead: Int
 
-    public init(hardState: HardState, start: LogPosition, entries: [Entry], repair: TailRepair? = nil, segmentCount: Int = 1, bytesRead: Int = 0) {
+    public init(hardState: HardState, start: LogPosition, entries: [Entry], repair: TailRepair? = nil, segmentCount: Int = 1) {
         self.hardState = hardState
         self.start = start
         self.entries = entries
         self.repair = repair
         self.segmentCount = segmentCount
-        self.bytesRead = bytesRead
     }
     public var last: LogPosition {
         entries.last.map { LogPosition(index: $0.index, term: $0.term) } ?? start

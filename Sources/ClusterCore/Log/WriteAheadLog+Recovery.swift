@@ -138,7 +138,7 @@ private struct Recovery {
         if skipped > start.index { start = LogPosition(index: skipped, term: shape.term(at: skipped)!) }
         return RecoveredLog(
             hardState: shape.hardState, start: start, entries: entries, repair: repair,
-            segmentCount: shape.segments.count, bytesRead: replay.bytesRead)
+            segmentCount: shape.segments.count)
     }
 
     mutating func repair(_ files: Files, _ end: SegmentScan.Result) throws(DiskError) -> WriteAheadLog {
@@ -203,7 +203,7 @@ private struct Recovery {
         let shape = replay.shape!
         found.stored = replay.spans.storedLog(after: shape.start, through: shape.last.index)
         found.content = RecoveredLog(hardState: shape.hardState, start: shape.start, entries: replay.entriesBehindStart(), repair: end.repair,
-                                     segmentCount: numbers.count, bytesRead: replay.bytesRead)
+                                     segmentCount: numbers.count)
         return found
     }
 
@@ -296,7 +296,6 @@ private struct Replay {
     /// Gets the entries in place of `entries`.
     var visit: ((Entry) -> Void)?
     var spans = EntrySpans()
-    var bytesRead = 0
 
     /// Takes a segment header in; returns what is wrong with it.
     mutating func begin(_ header: SegmentHeader) -> String? {
@@ -416,7 +415,6 @@ private struct SegmentScan {
         case .failure(let error): return .failure(error)
         case .success(let header): result = header
         }
-        defer { replay.bytesRead += Int(result.offset) }
         var offset = Int(result.offset)
         var chain = result.chain
         var ordinal: UInt32 = 0

@@ -50,11 +50,6 @@ extension Entry {
     /// index, term, kind, wall time, counted payload.
     static let minimumEncodedSize = 1 + 1 + 1 + 8 + 1
 
-    /// What `encode` will append.
-    public var encodedSize: Int {
-        varintSize(index.rawValue) + varintSize(term.rawValue) + 9 + varintSize(UInt64(payload.count)) + payload.count
-    }
-
     public func encode(into writer: inout ByteWriter) {
         writer.writeIndex(index)
         writer.writeTerm(term)
@@ -202,15 +197,6 @@ extension Message {
     private enum Tag: UInt8 {
         case requestVote = 1, voteReply, append, appendAccepted, appendRejected, heartbeat, heartbeatReply, snapshotReply, timeoutNow
         case requestReadIndex, readIndexReply, readIndexRefused, forward, forwardTaken
-    }
-
-    /// About what `encode` will append, never less; for reserving space.
-    public var encodedSizeBound: Int {
-        switch body {
-        case .append(_, let entries, _): entries.reduce(70) { $0 + $1.payload.count + 40 }
-        case .forward(_, _, let payloads): payloads.reduce(70) { $0 + $1.count + 10 }
-        default: 70
-        }
     }
 
     public func encode(into writer: inout ByteWriter) {

@@ -21,7 +21,6 @@ final class Keyspace {
     // Only during `apply`.
     private var hash = StateHash.initial
     private var leases = GrantedLeases()
-    private var eventCount = 0
 
     init(store: KeyValueStore, leaseKeys: LeaseKeys, reader: any BackendReader, hub: WatchHub, maxListedEvents: Int) {
         self.store = store
@@ -121,7 +120,6 @@ final class Keyspace {
     struct Applied {
         var outcome: Outcome
         var revision: Revision
-        var events: Int
     }
 
     func cost(of write: Write, _ rules: Rules) -> WriteCost {
@@ -142,7 +140,7 @@ final class Keyspace {
     func apply(
         _ write: Write, _ rules: Rules, stateHash: inout StateHash, into outputs: inout [WatchOutput]
     ) -> Applied {
-        (hash, leases, eventCount) = (stateHash, rules.leases, 0)
+        (hash, leases) = (stateHash, rules.leases)
         defer { (stateHash, leases) = (hash, GrantedLeases()) }
         var outcome: Outcome
         do throws(ServiceError) {
@@ -165,7 +163,7 @@ final class Keyspace {
                 }
             }
         }
-        return Applied(outcome: outcome, revision: store.revision, events: eventCount)
+        return Applied(outcome: outcome, revision: store.revision)
     }
 
     private func execute(_ write: Write, _ rules: Rules) throws(ServiceError) -> Outcome {
@@ -199,7 +197,6 @@ final class Keyspace {
     }
 
     private func follow(_ events: [StoreEvent]) {
-        eventCount += events.count
         for event in events { hash.fold(event) }
         leaseKeys.follow(events, leases)
     }

@@ -80,7 +80,6 @@ extension Replica {
 
     /// Returns the proposal, if it was made here.
     func beginCommand(_ command: Command.Header, at now: Instant) -> PendingProposal? {
-        counters.proposalsApplied += 1
         if command.kind != .stateCheck { noteUnchecked(at: now) }
         return command.proposer == id ? proposals.remove(command.number) : nil
     }
@@ -268,7 +267,7 @@ extension Replica {
         guard raft.isLeader, leases.isPrimary else { return }
         let due = now < leaseDuties.grace.until ? min(due, now + leaseDuties.grace.span * -1) : due
         for expired in leases.takeExpired(now: due, max: Replica.maxExpiriesPerTurn) {
-            enqueue(.leaseExpire, LeaseExpiry(lease: expired.id, term: raft.term).encoded(), nil, at: now)
+            enqueue(.leaseExpire, LeaseExpiry(lease: expired, term: raft.term).encoded(), nil, at: now)
             leadership.mustAskAgain = true
         }
     }

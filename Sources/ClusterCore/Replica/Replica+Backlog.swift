@@ -77,7 +77,6 @@ extension Replica {
     private func reportApplied(at now: Instant) {
         guard !isHalted else { return }
         if backlog.entries.isEmpty { backlog.leaseChanges = nil }
-        counters.proposalsCommitted = UInt64(raft.commit.rawValue)
         markDirty(at: now)
         raft.handle(.applied(applied.index), at: now, wall: .unknown, into: &raftEffects)
     }
@@ -189,7 +188,7 @@ extension Replica {
                 guard results.isEmpty || made <= room else { return }
                 let write: Keyspace.Write
                 do { write = try command.decode() } catch {
-                    results.append((Keyspace.Applied(outcome: .failed("\(error)"), revision: .zero, events: 0), hash))
+                    results.append((Keyspace.Applied(outcome: .failed("\(error)"), revision: .zero), hash))
                     return
                 }
                 left -= keyspace.cost(of: write, rules).steps
@@ -213,7 +212,6 @@ extension Replica {
         begin(entry, at: now)
         let waiting = beginCommand(command.header, at: now)
         stateHash = hash
-        counters.events += UInt64(result.events)
         var answer: Answer?
         switch result.outcome {
         case .failed(let reason): return halt(entry.index, reason, into: &effects)

@@ -260,8 +260,6 @@ public final class Replica {
 
     public func status(includingPeers: Bool = true) -> ReplicaStatus {
         let keys = jobs.running?.figures ?? keyspace!.figures
-        let writes = keys.store.counters
-        (counters.puts, counters.deletes, counters.txns) = (writes.puts, writes.deletes, writes.transactions)
         var status = ReplicaStatus(
             raft: raft.status(includingPeers: includingPeers), applied: applied.index, revision: keys.revision,
             compactRevision: keys.compactRevision.rawValue, size: expectedSize, leases: leases.count,

@@ -33,9 +33,6 @@ public struct ReplicaState {
         }
     }
 
-    private static let appliedIndexKey = Array("consistent_index".utf8)
-    private static let appliedTermKey = Array("term".utf8)
-    private static let configurationKey = Array("confState".utf8)
     /// Ours, and gone once the member has joined.
     static let contactsKey = Array("quarterdeck_contacts".utf8)
 
@@ -45,9 +42,9 @@ public struct ReplicaState {
         index.writeBigEndian(applied.index.rawValue)
         var term = ByteWriter(capacity: 8)
         term.writeBigEndian(applied.term.rawValue)
-        batch.put(.meta, appliedIndexKey, index.bytes)
-        batch.put(.meta, appliedTermKey, term.bytes)
-        batch.put(.meta, configurationKey, configuration.json())
+        batch.put(.meta, MetaKey.consistentIndex, index.bytes)
+        batch.put(.meta, MetaKey.term, term.bytes)
+        batch.put(.meta, MetaKey.confState, configuration.json())
         var hash = ByteWriter(capacity: 8)
         hash.writeBigEndian(stateHash.rawValue)
         batch.put(.meta, MetaKey.stateHash, hash.bytes)
@@ -79,9 +76,9 @@ public struct ReplicaState {
     /// Where a backend stands, without loading it. Nil when it was never bootstrapped.
     public static func position(in reader: any BackendReader) throws(LoadError) -> SnapshotMetadata? {
         do {
-            guard let index = try number(appliedIndexKey, in: reader) else { return nil }
-            let term = try number(appliedTermKey, in: reader) ?? 0
-            guard let raw = try reader.get(.meta, configurationKey, { [UInt8]($0) }) else {
+            guard let index = try number(MetaKey.consistentIndex, in: reader) else { return nil }
+            let term = try number(MetaKey.term, in: reader) ?? 0
+            guard let raw = try reader.get(.meta, MetaKey.confState, { [UInt8]($0) }) else {
                 throw LoadError.corrupt(.meta, "no configuration")
             }
             let configuration: Configuration

@@ -139,8 +139,6 @@ public struct ReplicaProgress: Hashable, Sendable {
 
 /// Totals since the process started, for metrics.
 public struct ReplicaCounters: Hashable, Sendable {
-    public var proposalsCommitted: UInt64 = 0
-    public var proposalsApplied: UInt64 = 0
     public var proposalsPending: Int = 0
     public var proposalsFailed: UInt64 = 0
     public var leaderChanges: UInt64 = 0
@@ -150,11 +148,6 @@ public struct ReplicaCounters: Hashable, Sendable {
     /// While this member led. Each is among the revoked ones, too.
     public var leasesExpired: UInt64 = 0
     // As in `StoreCounters`.
-    public var puts: UInt64 = 0
-    public var deletes: UInt64 = 0
-    public var txns: UInt64 = 0
-    /// Changes of keys that were applied.
-    public var events: UInt64 = 0
     public var leaseTTLs = LeaseTTLCounts()
     /// While this member led.
     public var learnersPromoted: UInt64 = 0

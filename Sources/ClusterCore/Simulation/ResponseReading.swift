@@ -9,7 +9,6 @@ struct ReadResponse {
     var count: Int64 = 0
     var succeeded = false
     var found: [SeenKeyValue] = []
-    var leaseID: Int64 = 0
     var ttlSeconds: Int64 = 0
 
     static func header(_ reader: ByteReader) throws(DecodingFault) -> Int64 {
@@ -81,7 +80,6 @@ struct ReadResponse {
     static func leaseGrant(_ bytes: [UInt8]) -> ReadResponse? {
         read(bytes) { response, field, reader throws(DecodingFault) in
             switch field {
-            case 2: response.leaseID = Int64(bitPattern: try reader.readVarint())
             case 3: response.ttlSeconds = Int64(bitPattern: try reader.readVarint())
             default: return false
             }

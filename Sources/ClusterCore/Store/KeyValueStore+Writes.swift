@@ -30,10 +30,10 @@ extension KeyValueStore {
     /// Each event of a deletion has two copies of its key. Beyond this many bytes of keys the sink gets the events.
     private static let maxListedKeyBytes = 4 << 20
 
-    /// Applies a write. Errors as for `put` and `txn`.
+    /// Applies a write. Errors, without effect: `.keyNotFound`, `.leaseNotFound`, `.futureRev`, `.compacted`.
     /// - Parameters:
     ///   - isAnswered: false if no client waits at this member. The answer then has no reads.
-    ///   - reader: is used only for VALUE compares and ignore_value.
+    ///   - reader: is used only for VALUE compares and ignore_value. Refresh it after each `batchCommitted`.
     package func apply(
         _ request: WriteRequest, isAnswered: Bool, reader: any BackendReader, sink: (any EventSink)? = nil,
         leaseExists: (LeaseID) -> Bool
@@ -62,6 +62,7 @@ extension KeyValueStore {
         return WriteAnswer(outcome: outcome, after: transaction.hasReads ? snapshot() : nil)
     }
 
+    /// Deletes the live ones of `keys` in one revision, numbered in the order given.
     package func deleteKeys(_ keys: [Key], sink: (any EventSink)?) {
         var transaction = Transaction(main: revision.next, isAnswered: false, sink: sink)
         for key in keys where index.find(key.bytes)?.isLive ?? false {

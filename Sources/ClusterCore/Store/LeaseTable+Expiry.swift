@@ -1,11 +1,5 @@
 import Base
 
-/// A lease whose time is up. The revoke to propose names the leader's term; see `LeaseTable.renewalSequence`.
-public struct ExpiredLease: Hashable, Sendable {
-    public var id: LeaseID
-    public var renewalSequence: UInt64
-}
-
 /// The answer to a keepalive.
 public enum LeaseRenewal: Hashable, Sendable {
     /// Extended to now + granted time. `clearsCheckpoint`: a checkpointed rest is on record, and the keepalive may only be
@@ -82,25 +76,16 @@ extension LeaseTable {
 
     /// Up to `max` leases whose time is up, by due time and id, to propose revokes for. They count as being revoked from now
     /// on: keepalives wait, and the lease is named again after `retryAfter` if it still exists then.
-    public mutating func takeExpired(now: Instant, max: Int) -> [ExpiredLease] {
+    public mutating func takeExpired(now: Instant, max: Int) -> [LeaseID] {
         guard clock != nil else { return [] }
         return clock!.takeExpired(now: now, max: max)
     }
-
-    /// The proposed revoke never entered the log: the lease is open for renewal again, or is named by the next
-    /// `takeExpired`. Not for a proposal whose fate is merely unknown.
-    public mutating func revokeDropped(_ id: LeaseID) { clock?.revokeDropped(id) }
 
     /// Leases whose revoke is proposed and not yet applied.
     public var revokingCount: Int { clock?.revokingCount ?? 0 }
 
     /// When `takeExpired` has something to do next; nil on a member that is no promoted leader or without leases.
     public mutating func nextExpiry() -> Instant? { clock?.nextDue() }
-
-    /// How often the lease was renewed under this leadership. Followers do not know it, so apply must not look at it: it is
-    /// for the leader alone, to drop a revoke before it is appended when a renewal came first. The protection at apply is
-    /// the term in the proposal. Nil for an unknown lease or on a member that is no promoted leader.
-    public func renewalSequence(_ id: LeaseID) -> UInt64? { clock?.renewals(of: id) }
 }
 
 /// The expiry clock of a promoted leader.
@@ -114,7 +99,6 @@ struct LeaseClock: Sendable {
         var retryAt: Instant?
         /// What was on record as left when this leader took the lease over; nil once it is renewed, and for one granted since.
         var takenOverSeconds: Int64?
-        var renewals: UInt64 = 0
         /// The time of the valid heap entry, and its number: entries with another number are leftovers.
         var queuedAt: Instant
         var entry: UInt64
@@ -138,7 +122,7 @@ struct LeaseClock: Sendable {
     private var states: [LeaseID: State] = [:]
     private var heap: [Due] = []
     private var entriesMade: UInt64 = 0
-    private(set) var revokingCount = 0
+    var revokingCount: Int { states.values.count { $0.retryAt != nil } }
 
     init(retryAfter: TimeSpan, startedAt: Instant) {
         self.retryAfter = retryAfter
@@ -150,7 +134,6 @@ struct LeaseClock: Sendable {
 
     func expiry(of id: LeaseID) -> Instant? { states[id]?.expiry }
     var unorderedExpiries: [(expiry: Instant, id: LeaseID)] { states.map { ($0.value.expiry, $0.key) } }
-    func renewals(of id: LeaseID) -> UInt64? { states[id]?.renewals }
     func takenOverSeconds(_ id: LeaseID) -> Int64? { states[id]?.takenOverSeconds }
 
     mutating func start(_ id: LeaseID, expiry: Instant, takenOverSeconds: Int64? = nil) {
@@ -161,7 +144,6 @@ struct LeaseClock: Sendable {
 
     mutating func stop(_ id: LeaseID) {
         guard let state = states.removeValue(forKey: id) else { return }
-        if state.retryAt != nil { revokingCount -= 1 }
         if state.takenOverSeconds != nil { takenOver.remove(id) }
         dropLeftovers()
     }
@@ -172,7 +154,6 @@ struct LeaseClock: Sendable {
         var state = states.values[at]
         guard state.retryAt == nil || planted(.renewsLeasesBeingRevoked) else { return false }
         state.expiry = expiry
-        state.renewals += 1
         if state.takenOverSeconds != nil {
             state.takenOverSeconds = nil
             takenOver.remove(id)
@@ -183,24 +164,15 @@ struct LeaseClock: Sendable {
         return true
     }
 
-    mutating func revokeDropped(_ id: LeaseID) {
-        // Legal when the lease is gone: a client's revoke was faster.
-        guard let state = states[id], state.retryAt != nil else { return }
-        revokingCount -= 1
-        states[id]!.retryAt = nil
-        if state.expiry < state.queuedAt { enqueue(id, at: state.expiry) }
-    }
-
-    mutating func takeExpired(now: Instant, max: Int) -> [ExpiredLease] {
-        var result: [ExpiredLease] = []
+    mutating func takeExpired(now: Instant, max: Int) -> [LeaseID] {
+        var result: [LeaseID] = []
         while result.count < max, let due = nextDue(), due <= now {
             let id = heap[0].id
-            guard let state = states[id] else { preconditionFailure("lease \(id.rawValue) has no clock") }
-            if state.retryAt == nil { revokingCount += 1 }
+            precondition(states[id] != nil, "lease \(id.rawValue) has no clock")
             states[id]!.retryAt = now + retryAfter
             _ = popFirst()
             enqueue(id, at: now + retryAfter)
-            result.append(ExpiredLease(id: id, renewalSequence: state.renewals))
+            result.append(id)
         }
         return result
     }

@@ -37,14 +37,11 @@ final class OverlayChunk: @unchecked Sendable {
     /// Sequence number of slot 0.
     let base: Int
     let first: StoredChange
-    /// `Overlay.appendedBytes` before slot 0.
-    let bytesBefore: Int
     private let slots: UnsafeMutablePointer<OverlaySlot>
     fileprivate var count = 0
     fileprivate var bytes = 0
 
-    init(base: Int, first: StoredChange, bytesBefore: Int) {
-        self.bytesBefore = bytesBefore
+    init(base: Int, first: StoredChange) {
         self.base = base
         self.first = first
         slots = .allocate(capacity: OverlayChunk.capacity)
@@ -82,11 +79,10 @@ struct Overlay: Sendable {
 
     /// The memory of all changes since the start of the process, and of those that are here.
     private(set) var appendedBytes = 0
-    var heldBytes: Int { chunks.first.map { appendedBytes - $0.bytesBefore } ?? 0 }
 
     mutating func append(_ slot: OverlaySlot, valueBytes: Int) {
         if chunks.isEmpty || chunks[chunks.count - 1].isFull {
-            chunks.append(OverlayChunk(base: end, first: slot.change, bytesBefore: appendedBytes))
+            chunks.append(OverlayChunk(base: end, first: slot.change))
             if first == nil { first = slot.change }
         }
         chunks[chunks.count - 1].append(slot, valueBytes: valueBytes)

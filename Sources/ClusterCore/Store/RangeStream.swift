@@ -22,8 +22,6 @@ public final class RangeStream {
         partLimit = min(RangeStream.firstPartLimit, limit)
     }
 
-    public var hasBegun: Bool { revision != nil }
-
     public static func validate(_ request: RangeRequest) throws(ServiceError) {
         try request.validate()
         guard request.sortOrder == .none || request.sortTarget == .key && request.sortOrder == .ascending else {

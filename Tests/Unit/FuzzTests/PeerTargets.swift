@@ -49,7 +49,6 @@ private enum PeerImages {
         guard let message = try? Message.decode(&reader) else { return }
         var writer = ByteWriter()
         message.encode(into: &writer)
-        precondition(writer.bytes.count <= message.encodedSizeBound, "\(writer.bytes.count) bytes where \(message.encodedSizeBound) were the bound")
         writer.bytes.withUnsafeBytes { raw in
             var reader = ByteReader(raw)
             let again = try! Message.decode(&reader)

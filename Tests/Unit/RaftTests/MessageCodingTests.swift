@@ -41,7 +41,6 @@ import Testing
         for body in bodies {
             let message = Message(from: member(.max), to: member(1), term: Term(77), body: body)
             let bytes = encode(message)
-            #expect(bytes.count <= message.encodedSizeBound)
             let (decoded, rest) = try decode(bytes)
             #expect(decoded == message && rest == 0)
         }
@@ -84,12 +83,11 @@ import Testing
         #expect(throws: DecodingFault.truncated) { try decode(writer.bytes) }
     }
 
-    @Test func entriesSurviveAndKnowTheirSize() throws {
+    @Test func entriesSurvive() throws {
         for payload in [[], [UInt8](repeating: 3, count: 200)] {
             let original = Entry(index: index(1 << 33), term: Term(129), kind: .configuration, proposedAt: WallTime(milliseconds: -1), payload: payload)
             var writer = ByteWriter()
             original.encode(into: &writer)
-            #expect(writer.bytes.count == original.encodedSize)
             let decoded = try writer.bytes.withUnsafeBytes { buffer in
                 var reader = ByteReader(buffer)
                 return try Entry.decode(&reader)

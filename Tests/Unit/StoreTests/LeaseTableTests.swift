@@ -72,15 +72,15 @@ import Testing
         var table = leader([(1, 5), (2, 3)])
         #expect(table.nextExpiry() == seconds(3))
         #expect(table.takeExpired(now: Instant(nanoseconds: seconds(3).nanoseconds - 1), max: 9) == [])
-        #expect(table.takeExpired(now: seconds(3), max: 9).map(\.id.rawValue) == [2])
-        #expect(table.takeExpired(now: seconds(5), max: 9).map(\.id.rawValue) == [1])
+        #expect(table.takeExpired(now: seconds(3), max: 9).map(\.rawValue) == [2])
+        #expect(table.takeExpired(now: seconds(5), max: 9).map(\.rawValue) == [1])
         #expect(table.revokingCount == 2)
     }
 
     @Test func expiredLeasesComeByExpiryAndIDAndNoMoreThanAskedFor() {
         var table = leader([(5, 3), (-1, 3), (3, 2), (4, 3)])
-        #expect(table.takeExpired(now: seconds(9), max: 3).map(\.id.rawValue) == [3, -1, 4])
-        #expect(table.takeExpired(now: seconds(9), max: 3).map(\.id.rawValue) == [5])
+        #expect(table.takeExpired(now: seconds(9), max: 3).map(\.rawValue) == [3, -1, 4])
+        #expect(table.takeExpired(now: seconds(9), max: 3).map(\.rawValue) == [5])
     }
 
     @Test func renewalPostponesExpiry() {
@@ -88,7 +88,7 @@ import Testing
         #expect(table.renew(LeaseID(1), now: seconds(4)) == .renewed(ttlSeconds: 5, clearsCheckpoint: false))
         #expect(table.remaining(LeaseID(1), now: seconds(6)) == .seconds(3))
         #expect(table.takeExpired(now: seconds(8), max: 9) == [])
-        #expect(table.takeExpired(now: seconds(9), max: 9) == [ExpiredLease(id: LeaseID(1), renewalSequence: 1)])
+        #expect(table.takeExpired(now: seconds(9), max: 9) == [LeaseID(1)])
         #expect(table.renew(LeaseID(7), now: seconds(9)) == .unknown)
         #expect(table.remaining(LeaseID(1), now: seconds(60)) == .zero)
         #expect(table.remaining(LeaseID(7), now: seconds(9)) == nil)
@@ -105,18 +105,6 @@ import Testing
         _ = try? table.revoke(LeaseID(1))
         #expect(table.revokingCount == 0)
         #expect(table.nextExpiry() == nil)
-    }
-
-    @Test func droppedRevokeLeavesTheLeaseRenewableAndDue() {
-        var table = leader([(1, 5), (2, 5)])
-        _ = table.takeExpired(now: seconds(5), max: 9)
-        table.revokeDropped(LeaseID(1))
-        table.revokeDropped(LeaseID(2))
-        table.revokeDropped(LeaseID(3))
-        #expect(table.revokingCount == 0)
-        #expect(table.renew(LeaseID(1), now: seconds(6)) == .renewed(ttlSeconds: 5, clearsCheckpoint: false))
-        #expect(table.takeExpired(now: seconds(6), max: 9).map(\.id.rawValue) == [2])
-        #expect(table.nextExpiry() == seconds(11))
     }
 
     @Test func followerHasLeasesButNoClock() {
@@ -285,12 +273,9 @@ import Testing
                         model[id]!.revoking = nil
                     }
                 }
-            case 11..<12:
-                table.revokeDropped(LeaseID(id))
-                if isLeader { model[id]?.revoking = nil }
-            case 12..<16:
+            case 11..<16:
                 let max = Int.random(in: 0...4, using: &random)
-                let got = table.takeExpired(now: now, max: max).map(\.id.rawValue)
+                let got = table.takeExpired(now: now, max: max).map(\.rawValue)
                 let due = !isLeader ? [] : model.map { (time: $0.value.revoking ?? $0.value.expiry, id: $0.key) }
                     .filter { $0.time <= now }.sorted { ($0.time, $0.id) < ($1.time, $1.id) }.prefix(max).map(\.id)
                 if got != due { return fail("named \(got) instead of \(due)") }

@@ -16,8 +16,6 @@ struct KeyHistory: Sendable {
 
     init(key: [UInt8]) { self.key = key }
 
-    var newest: SeenKeyValue? { versions.last?.kv }
-
     mutating func append(_ version: KeyVersion) { versions.append(version) }
 
     /// The key-value visible at `revision`; of several changes in one revision the last.
@@ -62,13 +60,6 @@ struct OrderedHistories: Sendable {
         let c = chunk(of: key)
         let (i, found) = position(of: key, in: c)
         return found ? chunks[c][i].visible(at: revision) : nil
-    }
-
-    func newest(_ key: [UInt8]) -> SeenKeyValue? {
-        guard !chunks.isEmpty else { return nil }
-        let c = chunk(of: key)
-        let (i, found) = position(of: key, in: c)
-        return found ? chunks[c][i].newest : nil
     }
 
     /// Walks the histories of `[start, end)`, ascending; `end` nil: to the last. Stops when `body` returns false.

@@ -127,7 +127,7 @@ public struct TrueHistory: Sendable {
     }
 
     /// The newest state of one key, changes of an unfinished revision included (`TruthModel`).
-    func newest(_ key: [UInt8]) -> SeenKeyValue? { keys.newest(key) }
+    func newest(_ key: [UInt8]) -> SeenKeyValue? { keys.visible(key, at: .max) }
 
     /// The key-values of a range, ascending. Precondition: `at` is not below the floor.
     public func range(_ key: [UInt8], _ end: [UInt8], at: Int64) -> [SeenKeyValue] {
