@@ -14,6 +14,8 @@ package struct LoggedTrouble: Hashable, Codable, Sendable {
         package var seconds: Int
         /// By then, the next run has clearly lasted longer.
         package var until: Moment
+
+        package init(seconds: Int, until: Moment) { (self.seconds, self.until) = (seconds, until) }
     }
 
     package init() {}
