@@ -108,8 +108,7 @@ package struct LogDigester {
             parts[current].wantedTimes -= 1
             if let at = time(of: record) { parts[current].runs.add(at) }
         } else {
-            parts[current].recent.append(record)
-            if parts[current].recent.count > Self.neighbourCount { parts[current].recent.removeFirst() }
+            parts[current].recent.append(record, limit: Self.neighbourCount)
         }
     }
 

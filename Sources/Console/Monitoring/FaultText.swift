@@ -49,9 +49,6 @@ public enum FaultText {
         return fault.isShownByNodeState ? nil : line(fault, name)
     }
 
-    /// The answer after enabling the fault.
-    public static func done(_ fault: Fault, _ name: (MemberID) -> String) -> String { line(fault, name) }
-
     /// The answer after healing the fault.
     public static func healed(_ fault: Fault, _ name: (MemberID) -> String) -> String {
         switch fault.effect {

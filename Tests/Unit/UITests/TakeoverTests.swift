@@ -61,9 +61,9 @@ import Testing
     /// The statistics do not show an expiry that no watch has passed on.
     @Test mutating func theNextInAQueueIsInferredWhileOnlyALeaseIsOverdue() {
         begin(keys: ["/db/a", "/db/b"])
-        #expect(book.locks.records.map(\.basis) == [Basis(.clientStatistics, isBeginningSeen: true)])
+        #expect(book.locks.records.map(\.isProven) == [true])
         run(seconds: 13, renewing: [1])
-        #expect(book.locks.records.map(\.basis.isInferred) == [true] && book.locks.takeovers.isEmpty)
+        #expect(book.locks.records.map(\.isProven) == [false] && book.locks.takeovers.isEmpty)
     }
 
     @Test mutating func aLockAroundShortWorkHasNoTakeovers() {

@@ -3,7 +3,7 @@ import QuarterdeckModel
 
 /// The calls of a program in a span of time, as the nodes saw them. Clients, Elections and `quarterdeck test` compare
 /// such figures from before a fault with those during and after it.
-package struct CallFigures: Hashable, Sendable {
+package struct CallFigures: Hashable, Codable, Sendable {
     /// A way in which a span is worse than the one before a fault. The worst comes first.
     package enum Setback: Hashable, Sendable {
         /// No call ended, although one was due.
@@ -14,15 +14,20 @@ package struct CallFigures: Hashable, Sendable {
         case rarer
     }
 
+    /// `quarterdeck test` stores these figures with the evidence of a step.
+    private enum CodingKeys: String, CodingKey {
+        case span = "spanMicroseconds", answered, failed, longestWait = "longestWaitMicroseconds"
+    }
+
     /// Scheduling alone can delay a call by this much.
     private static let slack = TimeSpan.milliseconds(100)
     /// A shorter wait is not a setback, however quick the calls were before.
     private static let longWait = TimeSpan.seconds(1)
 
-    package var span: TimeSpan
+    @InMicroseconds package var span: TimeSpan
     package var answered: Int
     package var failed: Int
-    package var longestWait: TimeSpan
+    @InMicroseconds package var longestWait: TimeSpan
 
     package init(span: TimeSpan, answered: Int = 0, failed: Int = 0, longestWait: TimeSpan = .zero) {
         self.span = span
@@ -50,26 +55,5 @@ package struct CallFigures: Hashable, Sendable {
     /// - Parameter usual: the longest pause that the program makes when nothing is wrong.
     package static func isSilence(_ pause: TimeSpan, usual: TimeSpan) -> Bool {
         pause - usual > max(usual / 2, slack)
-    }
-}
-
-/// `quarterdeck test` stores these figures with the evidence of a step.
-extension CallFigures: Codable {
-    private enum Key: CodingKey { case spanMicroseconds, answered, failed, longestWaitMicroseconds }
-
-    package init(from decoder: any Decoder) throws {
-        let values = try decoder.container(keyedBy: Key.self)
-        span = .microseconds(try values.decode(Int64.self, forKey: .spanMicroseconds))
-        answered = try values.decode(Int.self, forKey: .answered)
-        failed = try values.decode(Int.self, forKey: .failed)
-        longestWait = .microseconds(try values.decode(Int64.self, forKey: .longestWaitMicroseconds))
-    }
-
-    package func encode(to encoder: any Encoder) throws {
-        var values = encoder.container(keyedBy: Key.self)
-        try values.encode(span.microseconds, forKey: .spanMicroseconds)
-        try values.encode(answered, forKey: .answered)
-        try values.encode(failed, forKey: .failed)
-        try values.encode(longestWait.microseconds, forKey: .longestWaitMicroseconds)
     }
 }

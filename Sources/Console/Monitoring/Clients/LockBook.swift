@@ -32,8 +32,8 @@ package struct LockRecord: Sendable {
     package let holder: LockClaim?
     /// In the order of their turns. The rivals for a single key are not known.
     package let waiters: [LockClaim]
-    /// The holder is inferred until a response or an event has shown that no other claim is before it.
-    package let basis: Basis
+    /// A response or an event has shown that no other claim is before the holder.
+    let isProven: Bool
     /// Another program has asked for the lock, or stands by for it.
     fileprivate var isWanted = false
 
@@ -44,9 +44,7 @@ package struct LockRecord: Sendable {
         holder = order.holder.map { claims[$0] }
         waiters = order.waiters.map { claims[$0] }
         let lastExpiry = order.skipped.compactMap { claims[$0].expiry }.max() ?? .distantPast
-        let isProven = holder.map { lastExpiry < $0.lock.start } ?? false
-        // The statistics have each claim from its call on.
-        basis = Basis(.clientStatistics, isInferred: !isProven, isBeginningSeen: holder != nil)
+        isProven = holder.map { lastExpiry < $0.lock.start } ?? false
     }
 }
 
@@ -137,7 +135,7 @@ package struct LockBook: Sendable {
         records = []
         for var record in all {
             let verdict = settle(record, rule.verdicts[record.name] ?? .undecided)
-            if let holder = record.holder, !record.basis.isInferred {
+            if let holder = record.holder, record.isProven {
                 note(holder, isLock: verdict.isLock, programs, leases, releases, time)
             }
             guard verdict.isLock else { continue }

@@ -10,7 +10,3 @@ extension Moment {
 extension TimeSpan {
     var wholeSeconds: TimeSpan { .seconds(milliseconds / 1_000) }
 }
-
-extension ClosedRange<Moment> {
-    var duration: TimeSpan { upperBound.since(lowerBound) }
-}

@@ -108,7 +108,7 @@ extension ElectionHistory {
         guard let (frame, next) = frames.frames(of: lane.member, at: end) else {
             // The log of an etcd has its votes.
             let vote: CastVote? = castVotes.last { $0.voter == lane.member && $0.at <= at }
-            if vote?.term == terms.last(where: { $0.at <= at })?.term {
+            if vote?.term == term(at: at) {
                 (node.term, node.vote) = (vote?.term, vote?.candidate)
             }
             return node

@@ -62,8 +62,6 @@ package struct Election: Hashable, Sendable, Identifiable {
     package var number: Int
     @Boxed package var record: ElectionRecord
     package var causeText = ""
-    /// How its cause is known, and whether the loss of the leader was seen.
-    package var basis = Basis(.probe, isInferred: true, isBeginningSeen: false)
     package var detectedAt: Moment?
     package var votingAt: Moment?
 

@@ -9,7 +9,6 @@ extension ElectionHistory {
         let verdict = cluster.verdict(at: now)
         evidence.setMembers(cluster.members)
         keepFrames(of: cluster.members.map(\.id))
-        isPolled = !cluster.isPushed
         hasPolledLeader = !cluster.knowsProcesses && verdict.leader != nil
         var old = exchange(&lanes, with: [])
         for (member, found) in zip(cluster.members, verdict.members) {

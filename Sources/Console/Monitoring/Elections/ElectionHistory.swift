@@ -51,8 +51,6 @@ package struct ElectionHistory: Hashable, Sendable {
     var seen: [ClusterEvent] = []
     /// The members of an attached etcd name a leader, which may not respond here.
     var hasPolledLeader = false
-    /// The members have no stream, so their events are from logs. Recordings do not keep that for each event.
-    var isPolled = false
     private var lastNumber = 0
     /// When `pending` was derived.
     private var pendingAt = Moment.epoch
@@ -241,7 +239,6 @@ package struct ElectionHistory: Hashable, Sendable {
     private func election(of record: ElectionRecord, number: Int) -> Election {
         let story = ElectionStory(record, evidence, lanes: lanes, timers: timers, now: clock)
         var election = story.election(number: number, outside: seen)
-        if isPolled, election.basis.source == .stream { election.basis.source = .log }
         if election.isOutline || story.events.contains(where: { $0.origin != nil }) {
             election.missingLogs = evidence.voters.filter { !logs.hasLog(of: $0, by: story.span.upperBound) }
         }

@@ -93,7 +93,6 @@ struct ElectionStory {
             } || hasLoggedEnd(node)
         }
         election.causeText = deposition ?? election.causeText
-        election.basis = basis
         let end = record.electedAt ?? span.upperBound
         election.isSlowed = evidence.time.wasSlowed(from: record.lostAt, to: record.committedAt ?? end)
         let hasVictory = evidence.leaders.last { $0.term == record.term }?.won != nil
@@ -142,22 +141,6 @@ struct ElectionStory {
         let isPreventable = !hasPreVotes && (only != nil || record.leader != nil)
         return "\(names[member]) deposed \(names[leader]) with term \(term)"
             + (isPreventable ? ", which --pre-vote prevents" : "")
-    }
-
-    private var basis: Basis {
-        let source: Basis.Source = events.isEmpty ? .probe : events.contains { $0.origin != nil } ? .log : .stream
-        let isSeen = record.lostAfter != nil
-        return switch record.cause {
-        case .fault, .stopped(_, by: _?): Basis(.owner, isBeginningSeen: isSeen)
-        // A start without a last line only suggests a crash, and a process that is held up logs a slow disk too.
-        case _ where record.quote != nil:
-            Basis(
-                .log, isInferred: record.quote?.kind == .restart || record.quote?.kind.stall != nil,
-                isBeginningSeen: isSeen)
-        case .transfer, .steppedDown, .connectionLost, .firstLeader:
-            Basis(source, isInferred: source == .probe, isBeginningSeen: isSeen)
-        default: Basis(source, isInferred: true, isBeginningSeen: isSeen)
-        }
     }
 
     private func hasLoggedEnd(_ node: MemberID) -> Bool {

@@ -12,7 +12,6 @@ package struct EntryDetail: Hashable, Sendable {
         case gone
     }
 
-    package var id: EntryID
     /// nil: no frame describes it.
     package var entry: FrameEntry?
     /// The caller that still waits. Empty if its name is not known. nil: none is reported.
@@ -27,7 +26,7 @@ package struct EntryDetail: Hashable, Sendable {
 
 extension ElectionHistory {
     package func detail(of id: EntryID, in picture: ClusterPicture) -> EntryDetail {
-        var detail = EntryDetail(id: id)
+        var detail = EntryDetail()
         detail.loss = frames.losses.last { loss in
             loss.at <= picture.at && loss.indexes.contains(id.index) && loss.before.term(at: id.index) == id.term
         }

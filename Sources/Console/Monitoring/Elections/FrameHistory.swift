@@ -42,8 +42,6 @@ package struct FrameHistory: Hashable, Sendable {
     package private(set) var losses: [Loss] = []
     package private(set) var shortLogs: [ShortLog] = []
 
-    package var isEmpty: Bool { tracks.isEmpty }
-
     /// - Parameter elections: the times whose frames stay when the limit is reached.
     mutating func take(_ new: NodeFrame, elections: () -> [ClosedRange<Moment>]) {
         var frame = new
@@ -143,9 +141,4 @@ package struct FrameHistory: Hashable, Sendable {
 package struct EntryID: Hashable, Sendable {
     package var index: UInt64
     package var term: Term
-
-    package init(index: UInt64, term: Term) {
-        self.index = index
-        self.term = term
-    }
 }

@@ -59,7 +59,7 @@ struct LogMerger: Sendable {
             guard members.isEmpty || evidence.names.names[writer] != nil else { continue }
             let fresh = Self.currentHistory(lines).filter {
                 let line = Line(
-                    writer: writer, writtenAt: $0.origin.writtenAt, term: $0.event?.term, kind: $0.step,
+                    writer: writer, writtenAt: $0.origin.writtenAt, term: $0.event?.term, kind: $0.event?.kind,
                     remark: $0.remark?.kind)
                 return known.insert(line).inserted
             }
@@ -213,6 +213,5 @@ struct LogMerger: Sendable {
 }
 
 extension LogEntry {
-    fileprivate var step: ObservedEvent.Kind? { event?.kind }
     fileprivate var earliest: Moment { origin.hasWholeSeconds ? at.earlier(by: .seconds(1)) : at }
 }

@@ -10,7 +10,6 @@ package struct Basis: Hashable, Sendable {
         /// The other members' metrics or responses.
         case peers
         case log
-        case clientStatistics
     }
 
     package var source: Source

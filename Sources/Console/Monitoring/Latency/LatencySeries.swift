@@ -17,8 +17,6 @@ package struct LatencySeries: Hashable, Sendable {
 
         package var firstSecond: Second { second.next.earlier(by: span) }
 
-        package func perSecond(_ count: Int) -> Int { count / span.count(of: .seconds(1)) }
-
         /// Drops the other histogram if its bounds differ.
         package mutating func add(_ other: Slot) {
             if histogram.total == 0 { histogram = other.histogram } else { histogram.add(other.histogram) }

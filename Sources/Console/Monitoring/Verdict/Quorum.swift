@@ -6,11 +6,6 @@ package struct Quorum: Hashable, Sendable {
     package struct Link: Hashable, Sendable {
         package var from: MemberID
         package var to: MemberID
-
-        package init(from: MemberID, to: MemberID) {
-            self.from = from
-            self.to = to
-        }
     }
 
     package var voters: Set<MemberID> = []
