@@ -2,7 +2,7 @@ import QuarterdeckModel
 import QuarterdeckMonitoring
 
 /// Programs read these names in `report --json`.
-enum Cause: String {
+enum Cause: String, Encodable {
     case corruption, quota, transfer, compaction, overload, clock, defragmentation, snapshots, unknown
     case processEnded = "process-ended", plannedRestart = "planned-restart", diskFull = "disk-full"
     case slowDisk = "slow-disk", memberSilent = "member-silent", linkCut = "link-cut", slowNetwork = "slow-network"
@@ -26,8 +26,8 @@ extension Cause {
     }
 }
 
-/// A cause on a member.
-struct Attribution: Hashable {
+/// A cause on a member. `report --json` has these fields.
+struct Attribution: Hashable, Encodable {
     var cause: Cause
     /// nil: the cluster as a whole, or not known.
     var member: String?
@@ -58,8 +58,8 @@ struct Attribution: Hashable {
     }
 }
 
-/// The causes that the recording cannot distinguish.
-struct OpenQuestion: Hashable {
+/// The causes that the recording cannot distinguish. `report --json` has these fields.
+struct OpenQuestion: Hashable, Encodable {
     /// The most likely one first.
     var candidates: [Attribution]
     /// The one measurement that would decide, as a noun phrase.

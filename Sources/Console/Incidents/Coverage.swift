@@ -31,11 +31,7 @@ struct Coverage {
     }
 
     private mutating func add(_ sample: MetricsSample) {
-        let start = sample.at.earlier(by: .milliseconds(sample.spanMilliseconds))
-        measured[sample.node] =
-            min(
-                start, measured[sample.node]?.lowerBound ?? start)...max(
-                sample.at, measured[sample.node]?.upperBound ?? start)
+        measured[sample.node] = sample.span.joined(with: measured[sample.node] ?? sample.span)
         if let longest = sample.walFsync?.longest {
             fsyncs[sample.node] = max(fsyncs[sample.node] ?? 0, longest.most ?? longest.least)
         }
@@ -142,8 +138,13 @@ struct Coverage {
 
 /// The things that a recorder cannot see, each with the reason and the remedy.
 package enum BlindSpots {
-    /// - Parameter unreadLogs: as in `Facts`.
-    package static func of(unreadLogs: [String: String]) -> [String] { FactLists.lines(ofUnread: unreadLogs) }
+    /// One sentence for the logs with the same reason.
+    /// - Parameter logs: as in `Facts`.
+    package static func of(unreadLogs logs: [String: String]) -> [String] {
+        Dictionary(grouping: logs.keys.sorted()) { logs[$0] ?? "" }.map { reason, names in
+            names.count == 1 ? "The log of \(names[0]) \(reason)." : "Each log of \(Format.list(names)) \(reason)."
+        }.sorted()
+    }
 
     /// - Parameter logs: the names of the logs that are read. nil: a console made the recording.
     package static func of(_ cluster: ClusterState, writes: WriteSample?, logs: [String]?) -> [String] {

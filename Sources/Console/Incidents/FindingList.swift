@@ -88,7 +88,5 @@ extension [Finding] {
     func of(_ kinds: Finding.Kind...) -> [Finding] { filter { kinds.contains($0.kind) } }
 
     /// Findings with the same start keep their order.
-    var byStart: [Finding] {
-        enumerated().sorted { ($0.element.from, $0.offset) < ($1.element.from, $1.offset) }.map(\.element)
-    }
+    var byStart: [Finding] { sorted { $0.from < $1.from } }
 }

@@ -39,7 +39,7 @@ extension FindingReader {
         }
     }
 
-    private mutating func add(
+    mutating func add(
         _ kind: Finding.Kind, _ member: String?, _ span: TimeRange, milliseconds: Int64 = 0, _ text: String
     ) {
         list.add(
@@ -140,8 +140,4 @@ extension FindingReader {
         let text = "\(what) took \(longest.text)"
         list.add(Finding(kind, member, from: start, until: span.upperBound, figure: Int64(longest.least), text))
     }
-}
-
-extension MetricsSample {
-    var span: TimeRange { at.earlier(by: .milliseconds(spanMilliseconds))...at }
 }

@@ -61,11 +61,9 @@ struct FindingReader {
         case .logs(let lines): for line in lines { read(line) }
         case .stalledReads(let reads):
             for read in reads {
+                let member = name(read.node)
                 let until = read.askedAt.later(by: .milliseconds(StalledRead.limitMilliseconds))
-                list.add(
-                    Finding(
-                        .stalledReads, name(read.node), from: read.askedAt, until: until,
-                        "\(name(read.node)) answered no linearizable read"))
+                add(.stalledReads, member, read.askedAt...until, "\(member) answered no linearizable read")
             }
         default: break
         }
@@ -98,9 +96,6 @@ struct FindingReader {
     ) -> [Finding] {
         var found = zip(state.members, verdict.members).compactMap { trouble(of: $0, $1, at: now) }
         for problem in problems {
-            // The first sentence of a cause states the fact.
-            let fact = String(
-                problem.cause.firstRange(of: ". ").map { problem.cause[..<$0.lowerBound] } ?? problem.cause.dropLast())
             func add(_ kind: Finding.Kind, _ text: String) {
                 found.append(Finding(kind, problem.subject, from: now, until: now, text))
             }
@@ -109,14 +104,15 @@ struct FindingReader {
             case .loginRefused: add(.loginRefused, "the cluster refused the recorder's login")
             case .noQuorum, .noLeader: add(.noLeader, "the cluster had no leader that could commit")
             case .noSpace: add(.noSpace, "\(problem.subject ?? "a member") had used up the quota (NOSPACE)")
-            case .corrupt where problem.cause.hasPrefix("A CORRUPT alarm"): add(.corrupt, "a" + fact.dropFirst())
+            case .corrupt where problem.cause.hasPrefix("A CORRUPT alarm"):
+                add(.corrupt, "a" + problem.clause.dropFirst())
             case .corrupt:
                 add(.corrupt, "the data of \(problem.subject ?? "a member") differed from the others' (CORRUPT)")
-            case .nearlyFull: add(.nearlyFull, fact.replacing(" fills ", with: " filled "))
+            case .nearlyFull: add(.nearlyFull, problem.clause.replacing(" fills ", with: " filled "))
             case .clocks:
                 add(
                     .clocks,
-                    fact.replacing("Clocks differ: ", with: "the clocks differed: ").replacing(
+                    problem.clause.replacing("Clocks differ: ", with: "the clocks differed: ").replacing(
                         " is about ", with: " was about "))
             default: break
             }
@@ -206,10 +202,7 @@ struct FindingReader {
         switch event.kind {
         // The line of a log is a finding itself.
         case .transferStarted(let heir) where event.origin == nil:
-            list.add(
-                Finding(
-                    .transfer, member, from: event.at, until: event.at,
-                    "\(member) began to hand the leadership to \(name(heir))"))
+            add(.transfer, member, event.at...event.at, "\(member) began to hand the leadership to \(name(heir))")
         case .snapshotSent(let peer, .started): snapshots[name(peer)] = snapshots[name(peer)] ?? event.at
         case .snapshotInstalled:
             addSnapshot(to: member, during: min(event.at, snapshots[member] ?? event.at)...event.at)

@@ -1,3 +1,4 @@
+import Algorithms
 import QuarterdeckModel
 import QuarterdeckMonitoring
 
@@ -218,23 +219,16 @@ struct IncidentReport {
         lines += findings.of(.down).map {
             "Clients of \($0.member ?? "a member") had to use another member, \(times($0))."
         }
-        let stalls = Dictionary(grouping: findings.of(.stalledReads)) { $0.member ?? "" }
-        for (member, stalls) in stalls.sorted(by: { $0.key < $1.key })
-        where !findings.of(.down).contains(where: { $0.member == member }) {
-            let total = Format.span(milliseconds: stalls.reduce(0) { $0 + $1.until.since($1.from).milliseconds })
-            lines.append(
-                "Linearizable reads through \(member) got no answer for about \(total), "
-                    + "from \(time(stalls[0].from)) on."
-            )
+        let stalls = findings.of(.stalledReads).filter { stall in
+            !findings.of(.down).contains { $0.member == stall.member ?? "" }
         }
-        for (member, waits) in Dictionary(grouping: findings.of(.slowReads), by: { $0.member ?? "" }).sorted(by: {
-            $0.key < $1.key
-        }) {
-            let total = Format.span(milliseconds: waits.reduce(0) { $0 + $1.span.milliseconds })
-            lines.append(
-                "Linearizable reads through \(member) waited or failed for about \(total), "
-                    + "from \(time(waits[0].from)) on."
-            )
+        for (reads, outcome) in [(stalls, "got no answer"), (findings.of(.slowReads), "waited or failed")] {
+            let byMember = Dictionary(grouping: reads) { $0.member ?? "" }
+            for (member, waits) in byMember.sorted(by: { $0.key < $1.key }) {
+                let total = Format.span(milliseconds: waits.reduce(0) { $0 + $1.span.milliseconds })
+                let start = time(waits[0].from)
+                lines.append("Linearizable reads through \(member) \(outcome) for about \(total), from \(start) on.")
+            }
         }
         if let worst = findings.of(.slowCalls).max(by: { $0.figure < $1.figure }) {
             lines.append(worst.text.asSentence)
@@ -364,8 +358,5 @@ extension ClosedRange<Moment> {
 }
 
 extension Array where Element: Hashable {
-    var distinct: [Element] {
-        var seen: Set<Element> = []
-        return filter { seen.insert($0).inserted }
-    }
+    var distinct: [Element] { Array(uniqued()) }
 }

@@ -8,16 +8,6 @@ package struct ReportDocument: Encodable {
         var lines: [String]
     }
 
-    package struct NamedCause: Hashable, Encodable {
-        package var cause: String
-        package var member: String?
-
-        fileprivate init(_ attribution: Attribution) {
-            cause = attribution.cause.rawValue
-            member = attribution.member
-        }
-    }
-
     /// The same in the report on a recording and in that on logs.
     struct ElectionRow: Encodable {
         var at: String
@@ -46,12 +36,6 @@ package struct ReportDocument: Encodable {
         }
     }
 
-    package struct Doubt: Encodable {
-        /// The most likely one first.
-        package var candidates: [NamedCause]
-        package var measurement: String
-    }
-
     package struct Exclusion: Encodable {
         package var cause: String
         /// Empty: the cluster as a whole.
@@ -78,8 +62,8 @@ package struct ReportDocument: Encodable {
     package var from: String?
     package var until: String?
     /// Those whose rivals are excluded.
-    package var causes: [NamedCause] = []
-    package var doubts: [Doubt] = []
+    var causes: [Attribution] = []
+    var doubts: [OpenQuestion] = []
     package var ruledOut: [Exclusion] = []
     package var gaps: [Gap] = []
     var elections: [ElectionRow] = []
@@ -107,11 +91,9 @@ package struct ReportDocument: Encodable {
         summary = explanation.sections.first { $0.title == "Cause" }?.lines.first ?? summary
         from = Format.iso(incident.start)
         until = Format.iso(incident.span.upperBound)
-        causes = diagnosis.causes.map(NamedCause.init)
-        doubts = diagnosis.questions.map {
-            Doubt(candidates: $0.candidates.map(NamedCause.init), measurement: $0.measurement)
-        }
-        cause = causes.first?.cause ?? Cause.unknown.rawValue
+        causes = diagnosis.causes
+        doubts = diagnosis.questions
+        cause = (causes.first?.cause ?? .unknown).rawValue
         member = causes.first?.member
     }
 }

@@ -1,3 +1,4 @@
+import Algorithms
 import QuarterdeckModel
 
 typealias TimeRange = ClosedRange<Moment>
@@ -34,13 +35,8 @@ struct SpanSet {
 
     /// The first span that overlaps.
     func first(overlapping other: TimeRange) -> TimeRange? {
-        var low = 0
-        var high = spans.count
-        while low < high {
-            let middle = (low + high) / 2
-            if spans[middle].upperBound < other.lowerBound { low = middle + 1 } else { high = middle }
-        }
-        return low < spans.count && spans[low].overlaps(other) ? spans[low] : nil
+        let place = spans.partitioningIndex { $0.upperBound >= other.lowerBound }
+        return place < spans.count && spans[place].overlaps(other) ? spans[place] : nil
     }
 
     func overlaps(_ other: TimeRange) -> Bool { first(overlapping: other) != nil }

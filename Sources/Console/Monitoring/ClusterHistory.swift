@@ -167,6 +167,8 @@ package struct ClusterHistory: Sendable {
 extension MetricsSample {
     /// The time since the member's previous page.
     var interval: TimeSpan { .milliseconds(spanMilliseconds) }
+    var start: Moment { at.earlier(by: interval) }
+    package var span: ClosedRange<Moment> { start...at }
 }
 
 extension ClusterEvent {

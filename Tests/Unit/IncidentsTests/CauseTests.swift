@@ -1,6 +1,7 @@
 import QuarterdeckIncidents
-import QuarterdeckModel
 import Testing
+
+@testable import QuarterdeckModel
 
 /// Each incident begins at 03:12.
 @Suite struct CauseTests {

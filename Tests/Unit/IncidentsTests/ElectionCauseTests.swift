@@ -21,7 +21,7 @@ import Testing
         let night = night(.transfer(to: 2, byYou: false), isHandOver: true, fsync: 1_900)
         let document = night.document(at: 720)
         #expect(document.elections.map(\.causeName) == ["transfer"])
-        #expect(document.causes.map(\.cause).contains("transfer"))
+        #expect(document.causes.map(\.cause.rawValue).contains("transfer"))
     }
 
     @Test(arguments: [(false, "process-ended"), (nil, "unknown")] as [(Bool?, String)])

@@ -1,5 +1,6 @@
-import QuarterdeckIncidents
 import QuarterdeckModel
+
+@testable import QuarterdeckIncidents
 
 /// Writes the recording of three members, as a recorder would: a state and the metrics every five seconds. n1 leads.
 struct Night {
@@ -161,8 +162,8 @@ struct Night {
 
     /// The stated causes, or else the candidates with a question mark.
     func cause(at seconds: Int64) -> String {
-        func names(_ causes: [ReportDocument.NamedCause]) -> [String] {
-            causes.map { "\($0.cause) \($0.member ?? "-")" }
+        func names(_ causes: [Attribution]) -> [String] {
+            causes.map { "\($0.cause.rawValue)  \($0.member ?? "-")" }
         }
         let document = document(at: seconds)
         let all = names(document.causes) + document.doubts.map { names($0.candidates).joined(separator: " or ") + "?" }

@@ -162,7 +162,7 @@ struct FactLists {
             ("log pattern", patterns.map { line($0, time) }),
         ]
         let heads = lists.map { Array($0.rows.prefix(Self.firstRows)) }
-        let unread = Self.lines(ofUnread: unreadLogs)
+        let unread = BlindSpots.of(unreadLogs: unreadLogs)
         let noCounter =
             pastSeconds.map { "None, compared with the \(Format.age(milliseconds: Int64($0) * 1_000)) before." }
             ?? "Not known: the counters of that time were not read, or have no past to be compared with."
@@ -181,13 +181,6 @@ struct FactLists {
         }
         if omittedCount > 0 { more.append("Limits have cut \(Format.plural(Int64(omittedCount), "minor row")).") }
         return (first, .init("More changes, counters and log lines", more))
-    }
-
-    /// One sentence for the logs with the same reason.
-    static func lines(ofUnread logs: [String: String]) -> [String] {
-        Dictionary(grouping: logs.keys.sorted()) { logs[$0] ?? "" }.map { reason, names in
-            names.count == 1 ? "The log of \(names[0]) \(reason)." : "Each log of \(Format.list(names)) \(reason)."
-        }.sorted()
     }
 
     private func line(_ pattern: Pattern, _ time: (Moment) -> String) -> String {

@@ -86,7 +86,3 @@ extension TroubleHistory {
         }
     }
 }
-
-extension MetricsSample {
-    fileprivate var start: Moment { at.earlier(by: interval) }
-}

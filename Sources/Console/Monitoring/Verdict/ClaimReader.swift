@@ -65,7 +65,7 @@ struct ClaimReader {
 
 extension Problem {
     /// The first sentence of the cause, without its full stop.
-    fileprivate var clause: String {
+    package var clause: String {
         String(cause.firstRange(of: ". ").map { cause[..<$0.lowerBound] } ?? cause.dropLast())
     }
 }
