@@ -91,7 +91,7 @@ extension LogSource {
 
 extension Endpoint {
     fileprivate var isOnThisMachine: Bool {
-        guard case .tcp(let host, _) = address, !MemberAddress.isLoopback(host) else { return true }
+        guard case .tcp(let host, _) = address, !isLoopback else { return true }
         return ((try? System.enumerateDevices()) ?? []).contains { $0.address?.ipAddress == host }
     }
 }

@@ -160,22 +160,20 @@ extension ConnectionOptions {
         return configuration
     }
 
-    /// The error in a list of metrics endpoints. The text begins with the blank or colon that follows the flag's name.
-    package struct MetricsFailure: Error, CustomStringConvertible {
-        package var description: String
-    }
-
     /// Endpoints without a scheme use http, because kubeadm's etcd serves metrics on a separate port without TLS.
-    package static func metricsEndpoints(_ text: String?) throws(MetricsFailure) -> [Endpoint] {
+    /// - Throws: a text that begins with the blank or colon that follows the flag's name.
+    package static func metricsEndpoints(_ text: String?) throws(CommandFailure) -> [Endpoint] {
         guard let text else { return [] }
         let list = ListText.words(text)
-        guard !list.isEmpty else { throw MetricsFailure(description: ": no endpoint given") }
+        guard !list.isEmpty else { throw CommandFailure(description: ": no endpoint given") }
         var endpoints: [Endpoint] = []
         for text in list {
             var url = text.contains("://") ? text : "http://" + text
             for ending in ["/metrics", "/"] where url.hasSuffix(ending) { url.removeLast(ending.count) }
-            if url.split(separator: "/").count > 2 { throw MetricsFailure(description: " \(text): only /metrics is asked for, no other path") }
-            do { endpoints.append(try Endpoint(url)) } catch { throw MetricsFailure(description: ": \(error)") }
+            if url.split(separator: "/").count > 2 {
+                throw CommandFailure(description: " \(text): only /metrics is asked for, no other path")
+            }
+            do { endpoints.append(try Endpoint(url)) } catch { throw CommandFailure(description: ": \(error)") }
         }
         return endpoints
     }

@@ -38,7 +38,7 @@ import Testing
         ]
         for (start, version, percent) in cases {
             var knowledge = start
-            let answer = StatusResponse(
+            let answer = statusResponse(
                 member: 1, leader: 1, term: 1, raftIndex: 9, appliedIndex: 9, revision: 5, version: version,
                 databaseBytes: 9_520_000, databaseInUseBytes: 80_000,
                 isLearner: false, latency: .microseconds(100), quotaBytes: 8_000_000)

@@ -108,27 +108,25 @@ import Testing
 }
 
 @Suite struct MemberAddressTests {
-    private static func address(
+    private static func isProof(
         _ endpoint: String, _ advertised: String, isGiven: Bool = true, hasAnswered: Bool = false
-    ) throws -> MemberAddress {
-        MemberAddress(
-            endpoint: try Endpoint(endpoint), advertised: [try Endpoint(advertised)], isGiven: isGiven,
-            hasAnswered: hasAnswered)
+    ) throws -> Bool {
+        KnownMember(id: 1, name: "n1", endpoints: [try Endpoint(advertised)])
+            .isRefusalProof(at: try Endpoint(endpoint), isGiven: isGiven, hasAnswered: hasAnswered)
     }
 
     @Test func aRefusalAtTheMembersOwnAddressIsProof() throws {
-        #expect(try Self.address("127.0.0.1:2379", "http://localhost:2379").isRefusalProof)
-        #expect(try Self.address("etcd-1.example:2379", "https://10.0.0.1:2379").isRefusalProof)
+        #expect(try Self.isProof("127.0.0.1:2379", "http://localhost:2379"))
+        #expect(try Self.isProof("etcd-1.example:2379", "https://10.0.0.1:2379"))
         #expect(
-            try Self.address("http://10.0.0.1:2379", "http://10.0.0.1:2379", isGiven: false, hasAnswered: true)
-                .isRefusalProof)
+            try Self.isProof("http://10.0.0.1:2379", "http://10.0.0.1:2379", isGiven: false, hasAnswered: true))
     }
 
     @Test func aRefusalAnywhereElseIsNot() throws {
         // kubectl port-forward, with the same port here and there, and with another.
-        #expect(try !Self.address("127.0.0.1:2379", "https://10.0.0.1:2379", hasAnswered: true).isRefusalProof)
-        #expect(try !Self.address("127.0.0.1:12379", "http://127.0.0.1:2379", hasAnswered: true).isRefusalProof)
+        #expect(try !Self.isProof("127.0.0.1:2379", "https://10.0.0.1:2379", hasAnswered: true))
+        #expect(try !Self.isProof("127.0.0.1:12379", "http://127.0.0.1:2379", hasAnswered: true))
         // The address of a container, as seen from inside it.
-        #expect(try !Self.address("http://127.0.0.1:2379", "http://127.0.0.1:2379", isGiven: false).isRefusalProof)
+        #expect(try !Self.isProof("http://127.0.0.1:2379", "http://127.0.0.1:2379", isGiven: false))
     }
 }

@@ -63,7 +63,7 @@ import Testing
             let isOver = time >= electedAt
             let writes = hasWriter ? (min(time, lostAt) + max(0, time - electedAt)) / 20 : 0
             let commit = UInt64(writes + (isOver ? 10 : 9))
-            let response = StatusResponse(
+            let response = statusResponse(
                 member: member, leader: isOver ? 2 : 1, term: isOver ? 3 : 2, raftIndex: commit, appliedIndex: commit,
                 revision: Revision(writes), version: "3.6.1", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false,
                 latency: .milliseconds(roundTrip))

@@ -76,10 +76,12 @@ private enum FeedImages {
             if kind == 1 {
                 guard let status = try? PBStatusResponse(decoding: message) else { continue }
                 knowledge.apply(.streamEnded(MemberID(status.header.memberID), isUnsupported: true), at: at)
-                let response = StatusResponse(
-                    member: MemberID(status.header.memberID), leader: MemberID(status.leader), term: Term(status.raftTerm),
-                    raftIndex: status.raftIndex, appliedIndex: status.raftAppliedIndex, revision: Revision(status.header.revision), version: status.version,
-                    databaseBytes: status.dbSize, databaseInUseBytes: status.dbSizeInUse, isLearner: status.isLearner,
+                let response = MemberStatus(
+                    header: .init(status.header), version: status.version, dbSizeBytes: status.dbSize,
+                    dbSizeInUseBytes: status.dbSizeInUse, dbQuotaBytes: 0,
+                    leader: MemberID(status.leader), raftTerm: Term(status.raftTerm),
+                    raftIndex: LogIndex(status.raftIndex), raftAppliedIndex: LogIndex(status.raftAppliedIndex),
+                    errors: [], isLearner: status.isLearner, storageVersion: "", downgradeTarget: "",
                     latency: .microseconds(400))
                 knowledge.apply(.status(response, sentAt: nil), at: at)
             } else {

@@ -1,6 +1,7 @@
 import QuarterdeckPlatform
 import QuarterdeckProcesses
 import QuarterdeckSystem
+import Synchronization
 
 /// Runs a user's command that prints a password, such as `pass show etcd/prod`. The first line of its output is the password.
 package enum PasswordCommand {
@@ -25,18 +26,20 @@ package enum PasswordCommand {
         // Both outputs share one pipe. A random line, which the command cannot know, separates the errors from the password.
         let mark = UUID().uuidString
         let script = "password=$(sh -c \"$1\"); status=$?; printf '\\n%s\\n%s\\n' \"$2\" \"$password\"; exit $status"
-        let lines = Lines()
+        let lines = Mutex<[String]>([])
         let process: ChildProcess
         do {
             process = try await ChildProcess.start(
-                ["/bin/sh", "-c", script, "sh", command, mark], environment: ProcessInfo.processInfo.environment, takesInput: false, line: { lines.append($0) }, ended: { _, _ in })
+                ["/bin/sh", "-c", script, "sh", command, mark], environment: ProcessInfo.processInfo.environment,
+                takesInput: false, line: { line in lines.withLock { if $0.count < 1_000 { $0.append(line) } } },
+                ended: { _, _ in })
         } catch { throw CommandFailure(description: "password-command: \(error)") }
         guard let end = await process.ended(withinMilliseconds: limitMilliseconds) else {
             // The process leads a session of its own, so that this ends its children, too.
             kill(-process.pid, SIGKILL)
             throw CommandFailure(description: "password-command: no end after \(limitMilliseconds / 1_000) s. If it needs a terminal, open the cluster with quarterdeck attach")
         }
-        let all = lines.taken
+        let all = lines.withLock { $0 }
         let place = all.firstIndex(of: mark) ?? all.endIndex
         guard end.status == 0 else {
             let reason = all[..<place].last { !$0.allSatisfy(\.isWhitespace) } ?? end.text
@@ -51,14 +54,4 @@ package enum PasswordCommand {
         }
         return String(line)
     }
-}
-
-/// The output of a process, up to a limit.
-private final class Lines: @unchecked Sendable {
-    // @unchecked: the lines are only touched under the lock.
-    private let lock = ThreadLock()
-    private var lines: [String] = []
-
-    func append(_ line: String) { lock.withLock { if lines.count < 1_000 { lines.append(line) } } }
-    var taken: [String] { lock.withLock { lines } }
 }

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckTunnels
 
 /// Decides which ports to read certificates from, and checks their chains. Open connections outlive a certificate, so a
 /// cluster works until a member has to connect again.
@@ -50,10 +51,7 @@ struct CertificateChecks: Sendable {
         }
         guard members.contains(where: { $0.endpointStatus != nil }) else { return probes }
         // Through a forwarded port or a container's, a member's 127.0.0.1 is not ours.
-        let isLocal = members.contains { member in
-            member.endpointStatus.map { MemberAddress(endpoint: $0.endpoint, advertised: member.known.endpoints).isOwn }
-                == true
-        }
+        let isLocal = members.contains { ($0.endpointStatus?.endpoint).map($0.known.owns) == true }
         for port in ports where isLocal || given.contains(port.endpoint) || !port.endpoint.isLoopback {
             guard let member = members.first(where: { $0.id == port.member }) else { continue }
             let interval = interval(of: port, member, at: now)
@@ -185,8 +183,4 @@ struct CertificateChecks: Sendable {
 
 extension Endpoint {
     fileprivate var portText: String { if case .tcp(_, let port) = address { "port \(port)" } else { text } }
-
-    fileprivate var isLoopback: Bool {
-        if case .tcp(let host, _) = address { MemberAddress.isLoopback(host) } else { true }
-    }
 }

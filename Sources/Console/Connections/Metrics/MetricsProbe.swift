@@ -74,7 +74,7 @@ package struct MetricsProbe: Sendable {
             }
             let tls = try await tlsContext(for: endpoint)
             let loop = MultiThreadedEventLoopGroup.singleton.next()
-            let first = PageHandler.Request(host: Self.host(endpoint), path: path, promise: loop.makePromise())
+            let first = PageHandler.Request(host: endpoint.authority, path: path, promise: loop.makePromise())
             let connected = configuration.connect(to: endpoint, tls: tls, on: loop, timeout: timeout) { pipeline in
                 onConnect?()
                 try pipeline.addHTTPClientHandlers()
@@ -96,16 +96,11 @@ package struct MetricsProbe: Sendable {
         let page = try await channel.eventLoop.submit {
             let handler = try channel.pipeline.syncOperations.handler(type: PageHandler.self)
             let promise = channel.eventLoop.makePromise(of: Page.self)
-            handler.send(PageHandler.Request(host: Self.host(endpoint), path: path, promise: promise))
+            handler.send(PageHandler.Request(host: endpoint.authority, path: path, promise: promise))
             return promise.futureResult
         }.get().get()
         idle.put(channel, for: endpoint)
         return page
-    }
-
-    private static func host(_ endpoint: Endpoint) -> String {
-        guard case .tcp(let host, let port) = endpoint.address else { return "localhost" }
-        return host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
     }
 
     /// One open connection for each endpoint. They end with the last copy of the probe.

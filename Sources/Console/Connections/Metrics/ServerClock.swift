@@ -10,13 +10,9 @@ struct ServerTime: Hashable, Sendable {
 
     /// The years from 1970 to 2100.
     private static let plausibleSeconds: Range<Int64> = 0..<4_133_980_800
+}
 
-    init(seconds: Int64, asked: Moment, answered: Moment) {
-        self.seconds = seconds
-        self.asked = asked
-        self.answered = answered
-    }
-
+extension ServerTime {
     /// - Parameter date: the response's `Date` header.
     init?(_ date: String, asked: Moment, answered: Moment) {
         guard let time = UTCTime(http: date), ServerTime.plausibleSeconds.contains(time.seconds) else { return nil }
@@ -36,8 +32,7 @@ struct ServerClock: Sendable {
         // The server read its clock between request and response, and the clock showed any time in that second.
         let low = time.seconds * 1_000 - time.answered.milliseconds, high = time.seconds * 1_000 + 999 - time.asked.milliseconds
         guard low <= high else { return }
-        spans.append(low...high)
-        if spans.count > ServerClock.limit { spans.removeFirst() }
+        spans.append(low...high, limit: ServerClock.limit)
         // One of the clocks was adjusted. Only the new range is valid.
         if shared == nil { spans = [low...high] }
     }

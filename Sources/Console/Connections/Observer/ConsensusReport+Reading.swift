@@ -1,5 +1,4 @@
 import Base
-import Client
 import QuarterdeckModel
 import QuarterdeckPlatform
 
@@ -18,12 +17,6 @@ extension ConsensusReport {
         enum CodingKeys: String, CodingKey { case raft = "raft.status" }
 
         var raft: Raft
-    }
-
-    init(_ status: MemberStatus) {
-        self.init(
-            member: status.header.memberID, leader: status.leader, term: status.raftTerm,
-            commit: status.raftIndex.rawValue, applied: status.raftAppliedIndex.rawValue)
     }
 
     /// Reads the page at `path`. nil: it does not have the state of a member.

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckModel
+import QuarterdeckTunnels
 
 /// A member, as far as the observer knows it.
 package struct KnownMember: Hashable, Sendable {
@@ -16,6 +17,22 @@ package struct KnownMember: Hashable, Sendable {
 
     var hasStarted: Bool { clientURLs != [] }
     package func advertises(_ endpoint: Endpoint) -> Bool { endpoints.contains { $0.address == endpoint.address } }
+
+    /// Whether this is the member's own address, and not a tunnel, a forwarded port or a load balancer.
+    func owns(_ endpoint: Endpoint) -> Bool {
+        guard case .tcp(_, let port) = endpoint.address else { return false }
+        return endpoints.contains { own in
+            guard case .tcp(_, port) = own.address else { return false }
+            // Another name for the same machine counts, too, unless only one of the two is this machine.
+            return own.isLoopback == endpoint.isLoopback
+        }
+    }
+
+    /// Whether a refused connection proves that the member does not run. An address that only the member advertises
+    /// may belong to another network, such as a container's 127.0.0.1.
+    func isRefusalProof(at endpoint: Endpoint, isGiven: Bool, hasAnswered: Bool) -> Bool {
+        owns(endpoint) && (isGiven || hasAnswered)
+    }
 }
 
 extension KnownMember {
@@ -88,10 +105,10 @@ struct Directory: Sendable {
         guard tried.allSatisfy({ $0 != nil }), member.endpoints.isEmpty || !tried.isEmpty else { return nil }
         let statuses = tried.compactMap(\.self)
         let proof = statuses.first { probed in
-            let address = MemberAddress(
-                endpoint: probed.endpoint, advertised: member.endpoints, isGiven: given.contains(probed.endpoint),
-                hasAnswered: lastEndpoints[member.id] == probed.endpoint)
-            return probed.silence?.cause == .notListening && address.isRefusalProof
+            probed.silence?.cause == .notListening
+                && member.isRefusalProof(
+                    at: probed.endpoint, isGiven: given.contains(probed.endpoint),
+                    hasAnswered: lastEndpoints[member.id] == probed.endpoint)
         }
         guard let probed = proof ?? statuses.first(where: { $0.endpoint == lastEndpoints[member.id] }) ?? statuses.first
         else {

@@ -63,7 +63,7 @@ extension Observer {
             if probed.isProxy {
                 apply(.refusal(id, reason: MemberState.proxyRefusal, hasLeader: probed.status?.leader != 0))
             } else if let status = probed.status {
-                apply(.status(StatusResponse(status), sentAt: probed.sentAt))
+                apply(.status(status, sentAt: probed.sentAt))
                 if options.nodes.isEmpty { knowledge.cluster.serverVersion = "etcd \(status.version)" }
             } else if let refusal = probed.response.refusal {
                 if let report = refusal.consensus {

@@ -7,7 +7,7 @@ package enum ClusterEvidence: Sendable {
     /// - Parameter isChange: false: it is the first list, whose members are not new.
     case members([ListedMember], isChange: Bool)
     /// - Parameter sentAt: of the request. nil: its round trip before now.
-    case status(StatusResponse, sentAt: Moment?)
+    case status(MemberStatus, sentAt: Moment?)
     /// The member has refused Status, which proves that it runs.
     /// - Parameter hasLeader: nil: not reported.
     case refusal(MemberID, reason: String, hasLeader: Bool?)
@@ -99,32 +99,10 @@ package struct MissedProbe: Sendable {
     }
 }
 
-/// A response to Status, from any server.
-package struct StatusResponse: Hashable, Sendable {
-    var member: MemberID
-    var leader: MemberID
-    var term: Term
-    /// The newest entry that the member knows. In etcd this is its commit index.
-    var raftIndex: UInt64
-    var appliedIndex: UInt64
-    var revision: Revision
-    var version: String
-    var databaseBytes: Int64
-    var databaseInUseBytes: Int64
-    var isLearner: Bool
-    var latency: TimeSpan
-    /// nil: not reported, as by servers before 3.6.
-    var quotaBytes: Int64?
-    var errors: [String] = []
-}
-
-extension StatusResponse {
+extension ConsensusReport {
     package init(_ status: MemberStatus) {
         self.init(
             member: status.header.memberID, leader: status.leader, term: status.raftTerm,
-            raftIndex: status.raftIndex.rawValue, appliedIndex: status.raftAppliedIndex.rawValue,
-            revision: status.header.revision, version: status.version, databaseBytes: status.dbSizeBytes,
-            databaseInUseBytes: status.dbSizeInUseBytes, isLearner: status.isLearner, latency: status.latency,
-            quotaBytes: status.dbQuotaBytes, errors: status.errors)
+            commit: status.raftIndex.rawValue, applied: status.raftAppliedIndex.rawValue)
     }
 }

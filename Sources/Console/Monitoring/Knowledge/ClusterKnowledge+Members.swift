@@ -1,3 +1,4 @@
+import Client
 import QuarterdeckModel
 
 // The list of members, their figures, and their presence.
@@ -73,20 +74,21 @@ extension ClusterKnowledge {
 
     // MARK: Probes
 
-    mutating func take(_ response: StatusResponse, sentAt: Moment?, at now: Moment) {
-        let id = response.member
+    mutating func take(_ response: MemberStatus, sentAt: Moment?, at now: Moment) {
+        let id = response.header.memberID
         guard let place = index(of: id) else { return }
-        take(response.revision)
+        let revision = response.header.revision
+        take(revision)
         change(id) { member in
             member.refusal = nil
             member.queuedAt = nil
             member.version = response.version
             member.latency = response.latency
-            member.dbSizeBytes = Bounds.size(response.databaseBytes)
-            member.dbSizeInUseBytes = Bounds.size(response.databaseInUseBytes)
+            member.dbSizeBytes = Bounds.size(response.dbSizeBytes)
+            member.dbSizeInUseBytes = Bounds.size(response.dbSizeInUseBytes)
             member.errors = response.errors
-            guard let quota = response.quotaBytes, quota > 0 else { return }
-            member.quotaBytes = Bounds.size(quota)
+            guard response.dbQuotaBytes > 0 else { return }
+            member.quotaBytes = Bounds.size(response.dbQuotaBytes)
             // etcd 3.5 does not report its quota. Without /metrics, this is the only sign of our engine.
             if response.version.hasPrefix("3.5.") { member.isQuotaOnUsedBytes = true }
         }
@@ -96,12 +98,8 @@ extension ClusterKnowledge {
         let isPushed = cluster.isPushed && (presences.isHosted(id) || hasJustLostStream(id, at: now))
         guard !presences.isStreaming(id), !isPushed, cluster.members[place].isUp else { return }
         // Not by the applied index, which the observer's own commits move.
-        if followsWrites, exchange(&presences[id].revision, with: response.revision) != response.revision {
-            journal.noteWrite(at: now)
-        }
-        let report = ConsensusReport(
-            member: id, leader: response.leader, term: response.term, commit: response.raftIndex,
-            applied: response.appliedIndex)
+        if followsWrites, exchange(&presences[id].revision, with: revision) != revision { journal.noteWrite(at: now) }
+        let report = ConsensusReport(response)
         let latest = now.earlier(by: .milliseconds(response.latency.milliseconds))
         take(report, isLearner: response.isLearner, sentAt: min(sentAt ?? latest, latest), at: now)
     }

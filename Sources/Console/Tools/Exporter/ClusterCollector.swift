@@ -8,11 +8,6 @@ import Synchronization
 
 /// The figures of a cluster for Prometheus: each member's own page where it can be read, else what the API tells of it, and what neither has.
 package final class ClusterCollector: Sendable {
-    private struct Memory {
-        /// The last line that was logged about an endpoint.
-        var remarks: [Endpoint: String] = [:]
-    }
-
     /// Of one call. All members are asked at the same time.
     private static let limit = TimeSpan.seconds(2)
     /// A scrape makes further rounds for this long while a claim is open.
@@ -23,7 +18,8 @@ package final class ClusterCollector: Sendable {
     private let slow: SlowFigures
     private let remark: @Sendable (String) -> Void
     private let tasks = TaskTree.started()
-    private let memory = Mutex(Memory())
+    /// The last line that was logged about an endpoint.
+    private let remarks = Mutex<[Endpoint: String]>([:])
 
     /// - Parameters:
     ///   - prefixes: of keys that are counted.
@@ -68,7 +64,7 @@ package final class ClusterCollector: Sendable {
     }
 
     private func note(_ endpoint: Endpoint, _ text: String) {
-        let isNews = memory.withLock { memory in memory.remarks.updateValue(text, forKey: endpoint) ?? "" != text }
+        let isNews = remarks.withLock { $0.updateValue(text, forKey: endpoint) ?? "" != text }
         if isNews { remark("\(endpoint): " + (text.isEmpty ? "its own metrics are read" : text)) }
     }
 
@@ -83,8 +79,7 @@ package final class ClusterCollector: Sendable {
 
     /// The same for an endpoint that a person wrote and for one that the member tells.
     static func place(_ endpoint: Endpoint) -> String {
-        guard case .tcp(let host, let port) = endpoint.address else { return endpoint.text }
-        return (host.contains(":") ? "[\(host)]" : host) + ":\(port)"
+        if case .tcp = endpoint.address { endpoint.authority } else { endpoint.text }
     }
 
     static func name(of member: MemberID, _ members: [KnownMember]) -> String {

@@ -8,7 +8,7 @@ extension Endpoint {
     /// nil for a socket file.
     var host: String? { if case .tcp(let host, _) = address { host } else { nil } }
 
-    var isLoopback: Bool { host.map { $0 == "localhost" || $0 == "::1" || $0.hasPrefix("127.") } ?? true }
+    package var isLoopback: Bool { host.map { $0 == "localhost" || $0 == "::1" || $0.hasPrefix("127.") } ?? true }
 
     /// The same scheme and port at another host.
     func moved(to host: String) -> Endpoint? {
