@@ -27,6 +27,19 @@ extension SwiftProtobuf.Message {
         }
     }
 
+    /// As etcd's own tools write messages: the definition's names, numbers as numbers, bytes in base 64, empty fields left out.
+    public var plainJSON: String {
+        var options = JSONEncodingOptions()
+        options.alwaysPrintInt64sAsNumbers = true
+        options.alwaysPrintEnumsAsInts = true
+        options.preserveProtoFieldNames = true
+        do {
+            return try jsonString(options: options)
+        } catch {
+            preconditionFailure("JSON of \(Self.protoMessageName): \(error)")
+        }
+    }
+
     /// For people, and for tests that compare: fields by name, unknown ones by number.
     public var text: String { textFormatString() }
 }

@@ -2,6 +2,8 @@
 package struct PrometheusText: Sendable {
     package enum Kind: String, Sendable { case counter, gauge, histogram, summary, untyped }
 
+    package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
+
     package private(set) var text = ""
 
     package init(capacityBytes: Int = 0) { text.reserveCapacity(capacityBytes) }
@@ -41,6 +43,12 @@ package struct PrometheusText: Sendable {
         }
         line("\(name)_sum", labels, "\(sum)")
         line("\(name)_count", labels, "\(total)")
+    }
+
+    package static func number(_ value: Double) -> String {
+        if value.isNaN { return "NaN" }
+        if value.isInfinite { return value > 0 ? "+Inf" : "-Inf" }
+        return value == value.rounded() && abs(value) < 1e15 ? String(Int64(value)) : String(value)
     }
 
     /// The value of a label with escapes, without its quotes. Invalid UTF-8 becomes U+FFFD.
