@@ -1,4 +1,6 @@
 import Foundation
+import QuarterdeckPlatform
+import QuarterdeckProcesses
 import QuarterdeckSystem
 import QuarterdeckTestSupport
 import Synchronization
@@ -148,6 +150,32 @@ import Testing
             if run == 0 { #expect(follower.follow(try LogSource(written: folder)) == nil) }
             try await eventually("run \(run)") { heard.withLock { $0.last } == "run \(run)" }
         }
+        await tasks.stop()
+    }
+
+    /// A killed console closes its pipes, and the reaper ends the program then. The test closes that pipe itself.
+    @Test func aQuietCommandEndsWhenTheConsoleIsKilled() async throws {
+        let heard = Mutex<[String]>([])
+        let tasks = TaskTree.started()
+        let funnel = LogFunnel { lines in heard.withLock { $0 += lines.map(\.text) } }
+        let follower = LogFollower(funnel, retries: SleepGroup(), in: tasks) { [:] }
+        #expect(follower.follow(try LogSource(written: "a=command:echo $$; exec sleep 600")) == nil)
+        func reaper() -> pid_t? {
+            guard let child = heard.withLock({ $0.first }) else { return nil }
+            return ProcessTree.descendants(of: getpid()).first {
+                ProcFile.text("/proc/\($0)/cmdline")?.hasSuffix("\0\(child)\0") == true
+            }
+        }
+        func target(_ path: String) -> String? { try? FileManager.default.destinationOfSymbolicLink(atPath: path) }
+        try await eventually("the reaper") { reaper() != nil }
+        let pipe = try #require(reaper().flatMap { target("/proc/\($0)/fd/0") })
+        let ends = ProcFile.names(in: "/proc/self/fd").filter { target("/proc/self/fd/" + $0) == pipe }
+        let ours = ends.compactMap { Int32($0) }.first { fcntl($0, F_GETFL) & O_ACCMODE == O_WRONLY }
+        // The descriptor stays open for its owner, who closes it later.
+        let null = open("/dev/null", O_WRONLY | O_CLOEXEC)
+        dup2(null, try #require(ours))
+        close(null)
+        try await eventually("its end") { heard.withLock { $0.contains { $0.contains("signal \(SIGTERM)") } } }
         await tasks.stop()
     }
 

@@ -134,6 +134,9 @@ final class LogFollower: Sendable {
                     if let line = reader.withLock({ $0.line(text, names: names(), now: Clock.now()) }) { funnel.add(line) }
                 } ended: { _, _ in
                 }
+                // A quiet log never shows the program that its reader has gone.
+                let reaper = Reaper(of: process.pid)
+                defer { reaper?.dismiss() }
                 let next = await successor(of: source.place, whileReading: process)
                 let status = await process.endedOrKilled()
                 if Task.isCancelled { return }

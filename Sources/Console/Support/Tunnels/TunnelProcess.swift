@@ -31,7 +31,7 @@ final class TunnelProcess {
     private var input: Int32
     private var hasEnded = false
     /// A shell that ends the program if this process ends first. It waits for the end of its input.
-    private var reaper: Subprocess?
+    private var reaper: Reaper?
 
     /// - Parameters:
     ///   - command: a program in PATH, and its arguments.
@@ -47,21 +47,9 @@ final class TunnelProcess {
         } catch { throw CommandFailure(description: "\(error)") }
         (input, output, errors) = (process.input, Stream(descriptor: process.output), Stream(descriptor: process.errors))
         for file in [process.output, process.errors] { _ = fcntl(file, F_SETFL, fcntl(file, F_GETFL) | O_NONBLOCK) }
-        startReaper()
-    }
-
-    /// The end of its input is not enough: ssh waits for connections that a hung member never closes, and kubectl does
-    /// not read its input.
-    private func startReaper() {
-        let script = #"read -r line || { kill -TERM -$0 || kill -TERM $0; kill -CONT $0; } 2>/dev/null"#
-        reaper = try? Subprocess(["/bin/sh", "-c", script, "\(process.pid)"], input: .pipe, output: .nothing)
-    }
-
-    private func stopReaper() {
-        guard let reaper = reaper.take() else { return }
-        reaper.signal(SIGKILL)
-        reaper.wait()
-        close(reaper.input)
+        // The end of its input is not enough: ssh waits for connections that a hung member never closes, and kubectl
+        // does not read its input.
+        reaper = Reaper(of: process.pid)
     }
 
     deinit { end() }
@@ -88,7 +76,7 @@ final class TunnelProcess {
     func end() -> Int32 {
         guard !hasEnded else { return 0 }
         hasEnded = true
-        defer { stopReaper() }
+        defer { reaper?.dismiss() }
         close(input)
         output.end()
         errors.end()
