@@ -1,13 +1,11 @@
 import QuarterdeckConnections
 import QuarterdeckPlatform
 import QuarterdeckSystem
-import Server
 
 /// etcd's own tools, as commands of this program: `quarterdeck ctl` is etcdctl, and so is this program under that name.
 package struct Ctl: Sendable {
     /// The top of its tree of commands.
     let root: Command
-    let version: String
     /// Called as our own command, and not by a script that knows only etcd's.
     let isOwnName: Bool
     /// Ends the top page of the help, unless the tool is called by etcd's name.
@@ -28,7 +26,7 @@ package struct Ctl: Sendable {
         var root = Command(
             use: "etcdctl", short: "A simple command line client for etcd3.", sharedFlags: GlobalFlags.all, subcommands: commands + ProgramCommands.all(of: "etcdctl"))
         root.calledAs = name
-        return Ctl(root: root, version: ServerVersion.etcd, isOwnName: name != "etcdctl", example: controlExample)
+        return Ctl(root: root, isOwnName: name != "etcdctl", example: controlExample)
     }
 
     package static func utility(calledAs name: String = "etcdutl") -> Ctl {
@@ -38,7 +36,7 @@ package struct Ctl: Sendable {
             use: "etcdutl", short: "An administrative command line tool for etcd3.", sharedFlags: [format, output],
             subcommands: [StoredFiles.defragment, StoredFiles.hashKV, StoredFiles.migrate, StoredFiles.snapshot, V2StoreCheck.command] + ProgramCommands.all(of: "etcdutl"))
         root.calledAs = name
-        return Ctl(root: root, version: ServerVersion.etcd, isOwnName: name != "etcdutl", example: utilityExample)
+        return Ctl(root: root, isOwnName: name != "etcdutl", example: utilityExample)
     }
 
     /// The tool that this program is called as: by a link, or renamed. nil: it is called as itself.
@@ -113,7 +111,7 @@ package struct Ctl: Sendable {
             throw Failure(.error, nil, hint: "the v2 API is gone from etcd, too: unset ETCDCTL_API")
         }
         func explain(_ path: CommandPath, hasHelp: Bool = true) {
-            output.write(Usage(path: path, version: version, apiVersion: "3.5", hasHelp: hasHelp).text.utf8)
+            output.write(Usage(path: path, hasHelp: hasHelp).text.utf8)
             if isOwnName, path.commands.count == 1 { output.write("EXAMPLE:\n\t\(example)\n".utf8) }
         }
         let path: CommandPath, rest: [[UInt8]]

@@ -1,6 +1,7 @@
 import Base
 import Client
 import QuarterdeckConnections
+import QuarterdeckServe
 
 // Named clusters: their settings, and the guard of those that are production.
 extension Invocation {
@@ -67,7 +68,7 @@ extension FlagSet {
             if text == "--" { return result + [word] + rest }
             let next: String? = text == "--cluster" ? rest.first.map { String(decoding: $0, as: UTF8.self) } : nil
             let name: String? = text.hasPrefix("--cluster=") ? String(text.trimmingPrefix("--cluster=")) : next
-            if let name, !name.hasPrefix("-"), !hasSwitch || GoNumber.bool(name) == nil {
+            if let name, !name.hasPrefix("-"), !hasSwitch || ServeFlag.truth(name) == nil {
                 if next != nil { rest.removeFirst() }
                 result += ((hasSwitch ? ["--cluster"] : []) + ["--context=\(name)"]).map { Array($0.utf8) }
                 continue

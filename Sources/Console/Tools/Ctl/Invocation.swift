@@ -2,31 +2,18 @@ import Base
 import Client
 
 /// One run of a command: what was typed, and where answers go.
-final class Invocation: Sendable {
+struct Invocation: Sendable {
     let path: CommandPath
     /// As typed. `settings` also has what the environment says.
     let flags: FlagSet
     let environment: [String: String]
     /// Those of a playground that yield to this command line. A command that it starts still gets them.
-    let droppedVariables: Set<String>
+    var droppedVariables: Set<String> = []
     let output: Output
     /// Comes to its end when the command is to stop: ^C or a polite kill. Only for commands that handle signals.
     let stopped: StopSignal
     /// Passwords may be asked for: not while a shell completes a line.
-    let mayAsk: Bool
-
-    init(
-        path: CommandPath, flags: FlagSet, environment: [String: String], droppedVariables: Set<String> = [],
-        output: Output, stopped: StopSignal, mayAsk: Bool = true
-    ) {
-        self.droppedVariables = droppedVariables
-        self.path = path
-        self.flags = flags
-        self.environment = environment
-        self.output = output
-        self.stopped = stopped
-        self.mayAsk = mayAsk
-    }
+    var mayAsk = true
 
     /// Words that are no flags: any bytes.
     var arguments: [[UInt8]] { flags.arguments }

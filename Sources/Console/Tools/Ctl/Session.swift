@@ -9,7 +9,7 @@ import QuarterdeckWire
 /// A command's way to the cluster, and to its reader.
 struct Session: Sendable {
     let client: EtcdClient
-    let printer: Printer
+    var printer: Printer
     /// What the flags and the environment say.
     let settings: FlagSet
     /// As they were given.

@@ -6,35 +6,19 @@ struct Command: Sendable {
     var use: String
     var short: String
     /// Shown in place of `short` in its own usage.
-    var long: String
-    var flags: [Flag]
+    var long = ""
+    var flags: [Flag] = []
     /// Those that its subcommands have, too.
-    var sharedFlags: [Flag]
-    var subcommands: [Command]
-    /// nil: it only has subcommands, and explains them.
-    var run: (@Sendable (Invocation) async throws -> Void)?
+    var sharedFlags: [Flag] = []
+    var subcommands: [Command] = []
     /// Signals come as `Invocation.stopped` from before the start on: something is to be given back.
-    var handlesSignals: Bool
+    var handlesSignals = false
     /// Not in etcdctl 3.5: newer, or ours.
-    var isAddition: Bool
-
+    var isAddition = false
     /// The program's, where it is called by two words.
     var calledAs: String?
-
-    init(
-        use: String, short: String, long: String = "", flags: [Flag] = [], sharedFlags: [Flag] = [], subcommands: [Command] = [], handlesSignals: Bool = false,
-        isAddition: Bool = false, run: (@Sendable (Invocation) async throws -> Void)? = nil
-    ) {
-        self.use = use
-        self.short = short
-        self.long = long
-        self.flags = flags
-        self.sharedFlags = sharedFlags
-        self.subcommands = subcommands
-        self.handlesSignals = handlesSignals
-        self.isAddition = isAddition
-        self.run = run
-    }
+    /// nil: it only has subcommands, and explains them.
+    var run: (@Sendable (Invocation) async throws -> Void)?
 
     var name: String { calledAs ?? String(use.prefix { $0 != " " }) }
 

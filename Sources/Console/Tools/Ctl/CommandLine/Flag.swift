@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckServe
 
 /// A flag as etcdctl's parser (pflag) has it.
 struct Flag: Sendable {
@@ -57,7 +58,8 @@ struct Flag: Sendable {
         switch kind {
         case .string: nil
         case .strings: CommaSeparated.fields(text) == nil ? "parse error on line 1, column \(text.utf8.count + 1): extraneous or missing \" in quoted-field" : nil
-        case .bool: GoNumber.bool(text) == nil ? "strconv.ParseBool: parsing \(GoText.quoted(text)): invalid syntax" : nil
+        case .bool:
+            ServeFlag.truth(text) == nil ? "strconv.ParseBool: parsing \(GoText.quoted(text)): invalid syntax" : nil
         case .int, .int64: GoNumber.signed(text, base: 0).problem
         case .uint, .uint64: GoNumber.unsigned(text, base: 0).problem
         case .duration: GoNumber.durationProblem(text)

@@ -1,4 +1,5 @@
 import Base
+import QuarterdeckServe
 
 /// Why a command ends: etcdctl's exit status, and what stands behind "Error: ".
 struct Failure: Error {
@@ -130,7 +131,7 @@ struct FlagSet: Sendable {
 
     func bytes(_ name: String) -> [UInt8] { values[name]?.last ?? Array(known(name).standard.utf8) }
     func text(_ name: String) -> String { FlagSet.text(bytes(name)) }
-    func bool(_ name: String) -> Bool { GoNumber.bool(text(name))! }
+    func bool(_ name: String) -> Bool { ServeFlag.truth(text(name))! }
 
     func int(_ name: String) -> Int64 {
         guard case .value(let number) = GoNumber.signed(text(name), base: 0) else { preconditionFailure("--\(name) was not checked") }

@@ -7,6 +7,13 @@ enum GoNumber {
         case failure(String)
 
         var problem: String? { if case .failure(let text) = self { text } else { nil } }
+
+        func get(or failure: (_ problem: String) -> Failure) throws(Failure) -> Value {
+            switch self {
+            case .value(let value): return value
+            case .failure(let problem): throw failure(problem)
+            }
+        }
     }
 
     static func signed(_ text: String, base: Int) -> Reading<Int64> {
@@ -47,24 +54,8 @@ enum GoNumber {
                 digits.removeAll { $0 == UInt8(ascii: "_") }
             }
         }
-        guard !digits.isEmpty else { return nil }
-        var sum: UInt64 = 0, isTooLarge = false
-        for digit in digits {
-            guard let value = Character(Unicode.Scalar(digit)).hexDigitValue, value < radix else { return nil }
-            let (product, overflow) = sum.multipliedReportingOverflow(by: UInt64(radix))
-            let (next, carry) = product.addingReportingOverflow(UInt64(value))
-            isTooLarge = isTooLarge || overflow || carry
-            sum = next
-        }
-        return isTooLarge ? .some(nil) : sum
-    }
-
-    static func bool(_ text: String) -> Bool? {
-        switch text {
-        case "1", "t", "T", "true", "TRUE", "True": true
-        case "0", "f", "F", "false", "FALSE", "False": false
-        default: nil
-        }
+        guard !digits.isEmpty, digits.allSatisfy({ Hexadecimal.digit($0) ?? .max < radix }) else { return nil }
+        return .some(UInt64(String(decoding: digits, as: UTF8.self), radix: radix))
     }
 
     static func durationProblem(_ text: String) -> String? {
@@ -86,11 +77,6 @@ enum GoNumber {
 }
 
 extension GoText {
-    static func hex(_ number: some BinaryInteger, _ width: Int, pad: Character = "0") -> String {
-        let digits = String(number, radix: 16)
-        return String(repeating: pad, count: max(0, width - digits.count)) + digits
-    }
-
     /// What a double-quoted or back-quoted text at the front means, and how many bytes it takes. nil: there is none.
     static func unquoted(_ bytes: ArraySlice<UInt8>) -> (text: [UInt8], length: Int)? {
         guard let quote = bytes.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "`") else { return nil }
@@ -136,29 +122,18 @@ extension GoText {
     static func duration(_ span: TimeSpan) -> String {
         let nanoseconds = span.nanoseconds.magnitude
         let sign = span.nanoseconds < 0 ? "-" : ""
-        func decimal(_ unit: UInt64, _ name: String) -> String {
-            let rest = nanoseconds % unit
-            guard rest > 0 else { return "\(sign)\(nanoseconds / unit)\(name)" }
-            var digits = String(String(unit + rest).dropFirst())
+        func decimal(_ count: UInt64, _ unit: UInt64, _ name: String) -> String {
+            var digits = String(unit + count % unit).dropFirst()
             while digits.last == "0" { digits.removeLast() }
-            return "\(sign)\(nanoseconds / unit).\(digits)\(name)"
+            return "\(count / unit)\(digits.isEmpty ? "" : ".")\(digits)\(name)"
         }
         if nanoseconds == 0 { return "0s" }
         if nanoseconds < 1_000 { return "\(sign)\(nanoseconds)ns" }
-        if nanoseconds < 1_000_000 { return decimal(1_000, "µs") }
-        if nanoseconds < 1_000_000_000 { return decimal(1_000_000, "ms") }
-        if nanoseconds < 60_000_000_000 { return decimal(1_000_000_000, "s") }
+        if nanoseconds < 1_000_000 { return sign + decimal(nanoseconds, 1_000, "µs") }
+        if nanoseconds < 1_000_000_000 { return sign + decimal(nanoseconds, 1_000_000, "ms") }
         let minutes = nanoseconds / 60_000_000_000
-        let seconds = duration(TimeSpan(nanoseconds: Int64(nanoseconds % 60_000_000_000)))
-        // Below a second Go prints a fraction here, not a smaller unit.
-        let tail = nanoseconds % 60_000_000_000 < 1_000_000_000 ? fraction(nanoseconds % 60_000_000_000) : seconds
-        return minutes < 60 ? "\(sign)\(minutes)m\(tail)" : "\(sign)\(minutes / 60)h\(minutes % 60)m\(tail)"
-    }
-
-    private static func fraction(_ nanoseconds: UInt64) -> String {
-        guard nanoseconds > 0 else { return "0s" }
-        var digits = String(String(1_000_000_000 + nanoseconds).dropFirst())
-        while digits.last == "0" { digits.removeLast() }
-        return "0.\(digits)s"
+        let seconds = decimal(nanoseconds % 60_000_000_000, 1_000_000_000, "s")
+        if minutes == 0 { return sign + seconds }
+        return minutes < 60 ? "\(sign)\(minutes)m\(seconds)" : "\(sign)\(minutes / 60)h\(minutes % 60)m\(seconds)"
     }
 }

@@ -1,21 +1,19 @@
 import Base
+import Server
 
 /// What `--help` prints, laid out as etcdctl 3.5 does it: people have pages of it in their notes. What is new here stands at the end.
 struct Usage {
     var path: CommandPath
-    var version: String
-    var apiVersion: String
     /// etcdctl forgets `--help` where it was asked for a command that there is not.
     var hasHelp = true
 
     var text: String {
         let command = path.command, isRoot = path.commands.count == 1
-        let additions = Additions(path)
-        var page = "NAME:\n\t\(isRoot ? command.name : names(path.commands.dropFirst())) - \(command.short)\n"
+        var page = "NAME:\n\t\(isRoot ? command.name : path.name) - \(command.short)\n"
         page += "\nUSAGE:\n\t\(path.commands.dropLast().map { $0.name + " " }.joined())\(isRoot ? command.name : command.use) [flags]\n"
-        if isRoot { page += "\nVERSION:\n\t\(version)\n" }
+        if isRoot { page += "\nVERSION:\n\t\(ServerVersion.etcd)\n" }
         if !command.subcommands.isEmpty {
-            page += "\nAPI VERSION:\n\t\(apiVersion)\n\n\nCOMMANDS:\n"
+            page += "\nAPI VERSION:\n\t3.5\n\n\nCOMMANDS:\n"
             for (name, short) in Usage.runnable(below: command, isAddition: false) { page += "\t\(name)\t\(short)\n" }
         }
         if !command.long.isEmpty {
@@ -28,12 +26,22 @@ struct Usage {
         page += "\nOPTIONS:\n" + Usage.lines(path.ownFlags.filter { !$0.isAddition && (hasHelp || $0.name != "help") })
         if !isRoot { page += "\nGLOBAL OPTIONS:\n" + Usage.lines(path.inheritedFlags.filter { !$0.isAddition }) }
         page += "\n"
-        return TabbedText.aligned(page + additions.text)
+        return TabbedText.aligned(page + additions)
     }
 
-    private func names(_ commands: ArraySlice<Command>) -> String { commands.map(\.name).joined(separator: " ") }
+    /// What etcdctl 3.5 does not have comes after its text.
+    private var additions: String {
+        let commands = Usage.runnable(below: path.command, isAddition: true)
+        let flags = (path.ownFlags + path.inheritedFlags).filter(\.isAddition)
+        if commands.isEmpty, flags.isEmpty { return "" }
+        var page = "NOT IN ETCDCTL 3.5:\n"
+        for (name, short) in commands { page += "\t\(name)\t\(short)\n" }
+        // Columns of their own.
+        if !commands.isEmpty, !flags.isEmpty { page += "\n" }
+        return page + Usage.lines(flags) + "\n"
+    }
 
-    fileprivate static func runnable(below command: Command, isAddition: Bool) -> [(name: String, short: String)] {
+    private static func runnable(below command: Command, isAddition: Bool) -> [(name: String, short: String)] {
         command.subcommands.sorted { $0.name < $1.name }.flatMap { child -> [(name: String, short: String)] in
             // What is in a new command is new.
             let own = child.run != nil && child.isAddition == isAddition ? [(child.name, child.short)] : []
@@ -42,32 +50,12 @@ struct Usage {
         }
     }
 
-    fileprivate static func lines(_ flags: [Flag]) -> String {
+    private static func lines(_ flags: [Flag]) -> String {
         flags.map { flag in
             let short = flag.short.map { "  -\(Character(Unicode.Scalar($0))), --" } ?? "      --"
             let standard = flag.kind == .string ? "=" + GoText.quoted(flag.standard) : "=" + flag.standard
             return "\(short)\(flag.name)\(flag.standsAlone ? "[\(standard)]" : standard)\t\(flag.usage)\n"
         }.joined()
-    }
-}
-
-/// What etcdctl 3.5 does not have.
-private struct Additions {
-    var commands: [(name: String, short: String)]
-    var flags: [Flag]
-
-    init(_ path: CommandPath) {
-        commands = Usage.runnable(below: path.command, isAddition: true)
-        flags = (path.ownFlags + path.inheritedFlags).filter(\.isAddition)
-    }
-
-    var text: String {
-        if commands.isEmpty, flags.isEmpty { return "" }
-        var page = "NOT IN ETCDCTL 3.5:\n"
-        for (name, short) in commands { page += "\t\(name)\t\(short)\n" }
-        // Columns of their own.
-        if !commands.isEmpty, !flags.isEmpty { page += "\n" }
-        return page + Usage.lines(flags) + "\n"
     }
 }
 

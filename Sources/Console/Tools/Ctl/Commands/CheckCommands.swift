@@ -43,7 +43,7 @@ enum CheckCommands {
             let tally = try await showing({ "\(pacer.elapsedSeconds) of \(seconds) s" }) {
                 try await write(session, clients: clients, prefix: prefix, keyBytes: 256, valueBytes: 1_024) { await pacer.turn() && !stopped.hasCome }
             }
-            try await cleanUp(session, prefix, invocation.flags, compacts: invocation.flags.bool("auto-compact"))
+            try await cleanUp(session, prefix, invocation.flags)
 
             let output = session.output, rate = Double(tally.count) / tally.seconds
             var isGood = report(tally, output)
@@ -72,13 +72,15 @@ enum CheckCommands {
             let before = try await residentBytes(session, "before")
             output.line("Start data scale check for work load [\(limit) key-value pairs, 1024 bytes per key-value, \(clients) concurrent clients].")
             output.flush()
-            let given = Counter(), stopped = invocation.stopped
-            let tally = try await showing({ "\(min(limit, given.value)) of \(limit) keys" }) {
-                try await write(session, clients: clients, prefix: prefix, keyBytes: 512, valueBytes: 512) { !stopped.hasCome && given.next() <= limit }
+            let given = Atomic(0), stopped = invocation.stopped
+            let tally = try await showing({ "\(min(limit, given.load(ordering: .relaxed))) of \(limit) keys" }) {
+                try await write(session, clients: clients, prefix: prefix, keyBytes: 512, valueBytes: 512) {
+                    !stopped.hasCome && given.add(1, ordering: .relaxed).newValue <= limit
+                }
             }
             // Read before the keys go, and told when they are gone.
             let after = try? await residentBytes(session, "after")
-            try await cleanUp(session, prefix, invocation.flags, compacts: invocation.flags.bool("auto-compact"))
+            try await cleanUp(session, prefix, invocation.flags)
             guard let after, report(tally, output) else { throw Failure(.error, nil) }
             if stopped.hasCome { throw Failure(.error, "interrupted after \(tally.count) keys, which are deleted") }
             output.line("PASS: Approximate system memory used : \(String(printf: "%.2f", (after - before) / 1_048_576)) MB.")
@@ -159,7 +161,7 @@ enum CheckCommands {
         return try await alongside(display, body)
     }
 
-    private static func cleanUp(_ session: Session, _ prefix: [UInt8], _ flags: FlagSet, compacts: Bool) async throws {
+    private static func cleanUp(_ session: Session, _ prefix: [UInt8], _ flags: FlagSet) async throws {
         let output = session.output, patience = TimeSpan.seconds(30)
         var request = PBDeleteRangeRequest()
         (request.key, request.rangeEnd) = (.init(prefix), .init(KeyRange.prefix(Key(prefix)).wireRangeEnd))
@@ -168,7 +170,7 @@ enum CheckCommands {
             output.line("FAIL: Cleanup failed during key deletion: ERROR(\((error as? Failure)?.message ?? "\(error)"))")
             return
         }
-        if compacts {
+        if flags.bool("auto-compact") {
             var request = PBCompactionRequest()
             (request.revision, request.physical) = (answer.header.revision, true)
             output.line("Compacting with revision \(request.revision)")
@@ -215,19 +217,6 @@ private struct Tally: Sendable {
         squares += other.squares
         slowest = max(slowest, other.slowest)
         errors.merge(other.errors) { $0 + $1 }
-    }
-}
-
-private final class Counter: Sendable {
-    private let count = Mutex(0)
-
-    var value: Int { count.withLock { $0 } }
-
-    func next() -> Int {
-        count.withLock { count in
-            count += 1
-            return count
-        }
     }
 }
 

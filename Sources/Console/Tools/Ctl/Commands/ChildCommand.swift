@@ -4,14 +4,10 @@ import QuarterdeckProcesses
 
 /// A command that `lock` and `watch` start: with our output and terminal, and nothing to read.
 enum ChildCommand {
-    /// How it ended, in Go's words; nil: well.
-    struct Fault: Error {
-        var text: String
-        /// For our own end.
-        var status: Int32
-    }
-
-    static func run(_ words: [[UInt8]], environment: [String: String], added: [(name: String, value: [UInt8])]) async throws(Fault) {
+    /// - Throws: how it ended, in Go's words, with the status for our own end.
+    static func run(
+        _ words: [[UInt8]], environment: [String: String], added: [(name: String, value: [UInt8])]
+    ) async throws(Failure) {
         let name = String(decoding: words[0], as: UTF8.self)
         keepSockets()
         let names = Set(added.map(\.name))
@@ -26,13 +22,13 @@ enum ChildCommand {
             // A folder of the PATH that may not be read does not have it either.
             let isMissing = !name.contains("/") && [ENOENT, EACCES].contains(error.number)
             let missing = "exec: \(GoText.quoted(name)): executable file not found in $PATH"
-            throw Fault(text: isMissing ? missing : "fork/exec \(error)", status: 1)
+            throw Failure(.error, isMissing ? missing : "fork/exec \(error)")
         }
         let end = await withCheckedContinuation { waiting in startThread { waiting.resume(returning: process.wait()) } }
         if let signal = end.signal {
-            throw Fault(text: "signal: \(String(cString: strsignal(signal)).lowercased())", status: 255)
+            throw Failure(code: 255, "signal: \(String(cString: strsignal(signal)).lowercased())")
         }
-        if end.code != 0 { throw Fault(text: "exit status \(end.code)", status: end.code) }
+        if end.code != 0 { throw Failure(code: end.code, "exit status \(end.code)") }
     }
 
     /// The command does not inherit our connections to the cluster. It does inherit the files that the shell gave us, as for `diff <(a) <(b)`.

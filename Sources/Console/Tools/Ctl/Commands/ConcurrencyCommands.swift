@@ -16,15 +16,9 @@ enum ConcurrencyCommands {
                 guard command.isEmpty else {
                     let variables = [("ETCD_LOCK_KEY", lock.key), ("ETCD_LOCK_REV", Array("\(revision.rawValue)".utf8))]
                     // ^C reaches it as well; the lock is held until it ends.
-                    do throws(ChildCommand.Fault) {
-                        let added = variables.map { (name: $0.0, value: $0.1) }
-                        try await invocation.stopped.withoutDeadline { () throws(ChildCommand.Fault) in
-                            try await ChildCommand.run(command, environment: invocation.environment, added: added)
-                        }
-                    } catch {
-                        throw Failure(code: error.status, error.text)
+                    return try await invocation.stopped.withoutDeadline {
+                        try await ChildCommand.run(command, environment: invocation.environment, added: variables)
                     }
-                    return
                 }
                 let held = try await read(session, lock.key)
                 if held.kvs.isEmpty { throw Failure(.error, "lock lost on init") }

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckSystem
 import QuarterdeckWire
 
 enum EndpointCommands {
@@ -20,18 +21,10 @@ enum EndpointCommands {
         let session = try await invocation.connect()
         let endpoints = try await endpoints(session)
         // All at once: a dead one takes its whole time.
-        let answers = try await withThrowingTaskGroup(of: (Int, Health).self) { group in
-            for (number, endpoint) in endpoints.enumerated() {
-                let client = try session.client(for: endpoint)
-                group.addTask {
-                    let health = await examine(client, session)
-                    return (number, health)
-                }
-            }
-            return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }
-        }
-        try session.printer.print(answers.map { EndpointAnswer(endpoint: endpoints[$0.0], answer: $0.1) })
-        if answers.contains(where: { !$0.1.error.isEmpty }) { throw Failure(.error, "unhealthy cluster") }
+        let clients = try endpoints.map(session.client(for:))
+        let answers = await clients.concurrentMap(width: clients.count) { await examine($0, session) }
+        try session.printer.print(zip(endpoints, answers).map { EndpointAnswer(endpoint: $0, answer: $1) })
+        if answers.contains(where: { !$0.error.isEmpty }) { throw Failure(.error, "unhealthy cluster") }
     }
 
     /// Well is who can read through a quorum, and has no alarm.

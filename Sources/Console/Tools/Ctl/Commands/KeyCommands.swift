@@ -27,24 +27,24 @@ enum KeyCommands {
         ],
         run: { invocation in
             let request = try range(invocation.flags)
-            var session = try await invocation.connect()
+            let session = try await invocation.connect()
             if invocation.flags.bool("stream"), session.printer.format == .simple, !request.countOnly, request.sortOrder == .none, request.sortTarget == .key {
                 return try await printPages(of: request, try adjusted(session, invocation.flags))
             }
             let answer = try await session.call(.range, request, PBRangeResponse.self)
-            session = try adjusted(session, invocation.flags)
-            try session.printer.print(answer)
+            try adjusted(session, invocation.flags).printer.print(answer)
         })
 
     /// `--count-only` and `--print-value-only` need a certain form, of which etcdctl speaks when it has the answer.
     private static func adjusted(_ session: Session, _ flags: FlagSet) throws(Failure) -> Session {
-        var printer = session.printer
+        var session = session
+        let printer = session.printer
         if flags.bool("count-only"), ![.fields, .yaml].contains(printer.format) { throw Failure(.badArguments, "--count-only is only for `--write-out=fields`") }
         if flags.bool("print-value-only") {
             guard printer.format == .simple else { throw Failure(.badArguments, "print-value-only is only for `--write-out=simple`") }
-            printer.valueOnly = true
+            session.printer.valueOnly = true
         }
-        return session.with(printer)
+        return session
     }
 
     private static let pageSize: Int64 = 1_000
@@ -193,9 +193,8 @@ extension KeyCommands {
             if words.count < 2, value.isEmpty { throw Failure(.badArguments, usage) }
             request.value = .init(value)
         }
-        switch GoNumber.signed(flags.text("lease"), base: 16) {
-        case .value(let lease): request.lease = lease
-        case .failure(let problem): throw Failure(.badArguments, "bad lease ID (\(problem)), expecting ID in Hex")
+        request.lease = try GoNumber.signed(flags.text("lease"), base: 16).get {
+            Failure(.badArguments, "bad lease ID (\($0)), expecting ID in Hex")
         }
         request.prevKv = flags.bool("prev-kv")
         request.ignoreLease = flags.bool("ignore-lease")
@@ -210,11 +209,5 @@ extension KeyCommands {
         request.rangeEnd = .init(end)
         request.prevKv = flags.bool("prev-kv")
         return request
-    }
-}
-
-extension Session {
-    func with(_ printer: Printer) -> Session {
-        Session(client: client, printer: printer, settings: settings, endpoints: endpoints, configuration: configuration, timeout: timeout)
     }
 }

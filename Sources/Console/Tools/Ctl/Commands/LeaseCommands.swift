@@ -8,9 +8,8 @@ enum LeaseCommands {
     private static let grant = Command(use: "grant <ttl>", short: "Creates leases") { invocation in
         guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "lease grant command needs TTL argument") }
         var request = PBLeaseGrantRequest()
-        switch GoNumber.signed(invocation.text(0), base: 10) {
-        case .value(let seconds): request.ttl = seconds
-        case .failure(let problem): throw Failure(.badArguments, "bad TTL (\(problem))")
+        request.ttl = try GoNumber.signed(invocation.text(0), base: 10).get {
+            Failure(.badArguments, "bad TTL (\($0))")
         }
         let session = try await invocation.connect()
         try session.printer.print(try await session.call(.leaseGrant, request, PBLeaseGrantResponse.self) { "failed to grant lease (\($0))" })
@@ -79,9 +78,8 @@ enum LeaseCommands {
         })
 
     private static func id(_ invocation: Invocation) throws(Failure) -> Int64 {
-        switch GoNumber.signed(invocation.text(0), base: 16) {
-        case .value(let lease): return lease
-        case .failure(let problem): throw Failure(.badArguments, "bad lease ID arg (\(problem)), expecting ID in Hex")
+        try GoNumber.signed(invocation.text(0), base: 16).get {
+            Failure(.badArguments, "bad lease ID arg (\($0)), expecting ID in Hex")
         }
     }
 }

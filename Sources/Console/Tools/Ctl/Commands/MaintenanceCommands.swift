@@ -34,10 +34,7 @@ enum MaintenanceCommands {
         run: { invocation in
             guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "compaction command needs 1 argument") }
             var request = PBCompactionRequest()
-            switch GoNumber.signed(invocation.text(0), base: 10) {
-            case .value(let revision): request.revision = revision
-            case .failure(let problem): throw Failure(.error, problem)
-            }
+            request.revision = try GoNumber.signed(invocation.text(0), base: 10).get { Failure(.error, $0) }
             request.physical = invocation.flags.bool("physical")
             let session = try await invocation.connect()
             _ = try await session.call(.compact, request, PBCompactionResponse.self)
@@ -71,10 +68,7 @@ enum MaintenanceCommands {
     static let moveLeader = Command(use: "move-leader <transferee-member-id>", short: "Transfers leadership to another etcd cluster member.") { invocation in
         guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "move-leader command needs 1 argument") }
         var request = PBMoveLeaderRequest()
-        switch GoNumber.unsigned(invocation.text(0), base: 16) {
-        case .value(let id): request.targetID = id
-        case .failure(let problem): throw Failure(.badArguments, problem)
-        }
+        request.targetID = try GoNumber.unsigned(invocation.text(0), base: 16).get { Failure(.badArguments, $0) }
         let session = try await invocation.connect()
         for endpoint in session.endpoints {
             let client = try session.client(for: endpoint)

@@ -1,5 +1,6 @@
 import Base
 import Client
+import QuarterdeckModel
 import QuarterdeckPlatform
 import QuarterdeckWire
 
@@ -81,7 +82,7 @@ enum MemberCommands {
             try session.printer.only(answer) { session.output.line("Member \(wide(request.id)) promoted in cluster \(wide(answer.header.clusterID))") }
         })
 
-    static func wide(_ id: UInt64) -> String { GoText.hex(id, 16, pad: " ") }
+    static func wide(_ id: UInt64) -> String { String(id, radix: 16).leftPadded(16) }
 
     /// Looked at before anybody is asked: a member would not start with others.
     private static func list(_ urls: String) throws(Failure) -> [String] {
@@ -101,9 +102,8 @@ enum MemberCommands {
 
     private static func id(_ invocation: Invocation) throws(Failure) -> UInt64 {
         guard invocation.arguments.count == 1 else { throw Failure(.badArguments, "member ID is not provided") }
-        switch GoNumber.unsigned(invocation.text(0), base: 16) {
-        case .value(let id): return id
-        case .failure(let problem): throw Failure(.badArguments, "bad member ID arg (\(problem)), expecting ID in Hex")
+        return try GoNumber.unsigned(invocation.text(0), base: 16).get {
+            Failure(.badArguments, "bad member ID arg (\($0)), expecting ID in Hex")
         }
     }
 }

@@ -83,10 +83,11 @@ enum WatchCommand {
             ("ETCD_WATCH_REVISION", "\(batch.header.revision.rawValue)"), ("ETCD_WATCH_EVENT_TYPE", event.kind == .put ? "\"PUT\"" : "\"DELETE\""),
             ("ETCD_WATCH_KEY", GoText.quoted(event.kv.key)), ("ETCD_WATCH_VALUE", GoText.quoted(event.kv.value)),
         ]
-        do throws(ChildCommand.Fault) {
+        do throws(Failure) {
             try await ChildCommand.run(command, environment: invocation.environment, added: variables.map { ($0.0, Array($0.1.utf8)) })
         } catch {
-            invocation.output.complain("command [\(command.map { GoText.quoted($0) }.joined(separator: " "))] error (\(error.text))")
+            let words = command.map { GoText.quoted($0) }.joined(separator: " ")
+            invocation.output.complain("command [\(words)] error (\(error.message ?? ""))")
             throw Failure(.error, nil)
         }
     }

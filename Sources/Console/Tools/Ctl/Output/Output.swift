@@ -28,11 +28,7 @@ final class Output: @unchecked Sendable {
     }
 
     /// Nothing that another task prints comes between the lines of `body`.
-    func together<Result>(_ body: () throws -> Result) rethrows -> Result {
-        lock.lock()
-        defer { lock.unlock() }
-        return try body()
-    }
+    func together<Result>(_ body: () throws -> Result) rethrows -> Result { try lock.withLock(body) }
 
     func write(_ bytes: some Sequence<UInt8>) {
         together {
@@ -41,12 +37,7 @@ final class Output: @unchecked Sendable {
         }
     }
 
-    func line(_ text: String = "") {
-        together {
-            write(text.utf8)
-            write(CollectionOfOne(UInt8(ascii: "\n")))
-        }
-    }
+    func line(_ text: String = "") { line(Array(text.utf8)) }
 
     func line(_ bytes: [UInt8]) {
         together {

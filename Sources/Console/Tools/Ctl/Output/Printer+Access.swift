@@ -4,23 +4,19 @@ import QuarterdeckWire
 
 extension Printer {
     func print(_ answer: PBAuthRoleGetResponse, role: String) throws(Failure) {
-        if whole(answer) { return }
-        switch format {
-        case .simple:
+        try write(answer, answer.header) {
             output.line("Role \(role)")
             for (title, kind) in [("KV Read:", PBPermission.TypeEnum.read), ("KV Write:", .write)] {
                 output.line(title)
                 for permission in answer.perm where permission.permType == kind || permission.permType == .readwrite { output.line(Printer.range(permission)) }
             }
-        case .fields:
-            header(answer.header)
+        } fields: {
             for permission in answer.perm {
                 let names: [PBPermission.TypeEnum: String] = [.read: "READ", .write: "WRITE", .readwrite: "READWRITE"]
                 output.line("\"PermType\" :  \(names[permission.permType] ?? "\(permission.permType.rawValue)")")
                 field("Key", GoText.quoted([UInt8](permission.key)))
                 field("RangeEnd", GoText.quoted([UInt8](permission.rangeEnd)))
             }
-        default: throw unsupported
         }
     }
 
@@ -33,13 +29,10 @@ extension Printer {
     }
 
     func print(_ answer: PBAuthRoleListResponse) throws(Failure) {
-        if whole(answer) { return }
-        switch format {
-        case .simple: for role in answer.roles { output.line(role) }
-        case .fields:
-            header(answer.header)
+        try write(answer, answer.header) {
+            for role in answer.roles { output.line(role) }
+        } fields: {
             output.line("\"Roles\" :" + answer.roles.map { " " + GoText.quoted($0) }.joined())
-        default: throw unsupported
         }
     }
 }

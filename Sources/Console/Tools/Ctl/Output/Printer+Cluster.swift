@@ -36,19 +36,19 @@ extension Printer {
     }
 
     func print(_ answer: PBAlarmResponse) throws(Failure) {
-        if whole(answer) { return }
         let names: [PBAlarmType: String] = [.none: "NONE", .nospace: "NOSPACE", .corrupt: "CORRUPT"]
         func name(_ alarm: PBAlarmMember) -> String { names[alarm.alarm] ?? "\(alarm.alarm.rawValue)" }
-        switch format {
-        case .simple: for alarm in answer.alarms { output.line((alarm.memberID == 0 ? "" : "memberID:\(alarm.memberID) ") + (alarm.alarm == .none ? "" : "alarm:\(name(alarm)) ")) }
-        case .fields:
-            header(answer.header)
+        try write(answer, answer.header) {
+            for alarm in answer.alarms {
+                let member = alarm.memberID == 0 ? "" : "memberID:\(alarm.memberID) "
+                output.line(member + (alarm.alarm == .none ? "" : "alarm:\(name(alarm)) "))
+            }
+        } fields: {
             for alarm in answer.alarms {
                 field("MemberID", alarm.memberID)
                 field("AlarmType", name(alarm))
                 output.line()
             }
-        default: throw unsupported
         }
     }
 }

@@ -10,7 +10,7 @@ extension Printer {
         return "{" + fields + (fields.isEmpty ? "" : ",") + rest + "}"
     }
 
-    static func id(_ lease: Int64) -> String { GoText.hex(UInt64(bitPattern: lease), 16) }
+    static func id(_ lease: Int64) -> String { Hexadecimal.text(UInt64(bitPattern: lease), digits: 16) }
 
     func print(_ answer: PBLeaseGrantResponse) throws(Failure) {
         let json = flat(answer.header, "\"ID\":\(answer.id),\"TTL\":\(answer.ttl),\"Error\":\(GoJSON.quoted(answer.error))")
@@ -23,14 +23,11 @@ extension Printer {
     }
 
     private func lease(_ message: any ProtobufMessage, _ json: String, _ header: PBResponseHeader, _ id: Int64, _ ttl: Int64, _ line: String) throws(Failure) {
-        if whole(message, json: json, bytes: header.encoded()) { return }
-        switch format {
-        case .simple: output.line(line)
-        case .fields:
-            self.header(header)
+        try write(message, header, json: json, bytes: header.encoded()) {
+            output.line(line)
+        } fields: {
             field("ID", id)
             field("TTL", ttl)
-        default: throw unsupported
         }
     }
 
@@ -38,34 +35,28 @@ extension Printer {
     func print(_ answer: PBLeaseTimeToLiveResponse, showsKeys: Bool) throws(Failure) {
         let keys = answer.keys.isEmpty ? "null" : GoJSON.array(answer.keys.map { "\"" + $0.base64EncodedString() + "\"" })
         let json = flat(answer.header, "\"id\":\(answer.id),\"ttl\":\(answer.ttl),\"granted-ttl\":\(answer.grantedTtl),\"keys\":\(keys)")
-        if whole(answer, json: json, bytes: answer.header.encoded()) { return }
-        switch format {
-        case .simple where answer.grantedTtl == 0 && answer.ttl == -1: output.line("lease \(Printer.id(answer.id)) already expired")
-        case .simple:
+        try write(answer, answer.header, json: json, bytes: answer.header.encoded()) {
+            if answer.grantedTtl == 0, answer.ttl == -1 {
+                return output.line("lease \(Printer.id(answer.id)) already expired")
+            }
             var line = Array("lease \(Printer.id(answer.id)) granted with TTL(\(answer.grantedTtl)s), remaining(\(answer.ttl)s)".utf8)
             if showsKeys { line += Array(", attached keys([".utf8) + Array(answer.keys.map { [UInt8]($0) }.joined(separator: [UInt8(ascii: " ")])) + Array("])".utf8) }
             output.line(line)
-        case .fields:
-            header(answer.header)
+        } fields: {
             field("ID", answer.id)
             field("TTL", answer.ttl)
             field("GrantedTTL", answer.grantedTtl)
             for key in answer.keys { field("Key", GoText.quoted([UInt8](key))) }
-        default: throw unsupported
         }
     }
 
     func print(_ answer: PBLeaseLeasesResponse) throws(Failure) {
         let json = flat(answer.header, "\"leases\":" + GoJSON.array(answer.leases.map { "{\"id\":\($0.id)}" }))
-        if whole(answer, json: json, bytes: answer.header.encoded()) { return }
-        switch format {
-        case .simple:
+        try write(answer, answer.header, json: json, bytes: answer.header.encoded()) {
             output.line("found \(answer.leases.count) leases")
             for lease in answer.leases { output.line(Printer.id(lease.id)) }
-        case .fields:
-            header(answer.header)
+        } fields: {
             for lease in answer.leases { field("ID", lease.id) }
-        default: throw unsupported
         }
     }
 }

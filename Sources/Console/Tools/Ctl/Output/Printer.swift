@@ -37,12 +37,19 @@ struct Printer: Sendable {
 
     /// An answer of which `simple` says one line, and `fields` only who answered.
     func done(_ message: any ProtobufMessage, _ header: PBResponseHeader, _ line: String) throws(Failure) {
-        if whole(message) { return }
-        switch format {
-        case .simple: output.line(line)
-        case .fields: self.header(header)
-        default: throw unsupported
-        }
+        try write(message, header, simple: { output.line(line) }, fields: {})
+    }
+
+    /// Prints a response that does not have a table. `fields` prints what follows the header's fields.
+    func write(
+        _ message: any ProtobufMessage, _ header: PBResponseHeader, json: String? = nil, bytes: [UInt8]? = nil,
+        simple: () -> Void, fields: () -> Void
+    ) throws(Failure) {
+        if whole(message, json: json, bytes: bytes) { return }
+        if format == .simple { return simple() }
+        guard format == .fields else { throw unsupported }
+        self.header(header)
+        fields()
     }
 
     /// The same where `fields` is not offered.
@@ -92,49 +99,40 @@ struct Printer: Sendable {
         output.line(shown([UInt8](kv.value)))
     }
 
-    private func shown(_ bytes: [UInt8]) -> [UInt8] { isHex ? Array(bytes.map { "\\x" + GoText.hex($0, 2) }.joined().utf8) : bytes }
+    private func shown(_ bytes: [UInt8]) -> [UInt8] {
+        isHex ? Array(bytes.map { "\\x" + Hexadecimal.text([$0]) }.joined().utf8) : bytes
+    }
 }
 
 // MARK: - Keys
 
 extension Printer {
     func print(_ answer: PBRangeResponse) throws(Failure) {
-        if whole(answer) { return }
-        switch format {
-        case .simple: for kv in answer.kvs { keyValue(kv) }
-        case .fields:
-            header(answer.header)
+        try write(answer, answer.header) {
+            for kv in answer.kvs { keyValue(kv) }
+        } fields: {
             for kv in answer.kvs { fields(of: kv) }
             field("More", answer.more)
             field("Count", answer.count)
-        default: throw unsupported
         }
     }
 
     func print(_ answer: PBPutResponse) throws(Failure) {
-        if whole(answer) { return }
-        switch format {
-        case .simple:
+        try write(answer, answer.header) {
             output.line("OK")
             if answer.hasPrevKv { keyValue(answer.prevKv) }
-        case .fields:
-            header(answer.header)
+        } fields: {
             if answer.hasPrevKv { fields(of: answer.prevKv, "Prev") }
-        default: throw unsupported
         }
     }
 
     func print(_ answer: PBDeleteRangeResponse) throws(Failure) {
-        if whole(answer) { return }
-        switch format {
-        case .simple:
+        try write(answer, answer.header) {
             output.line("\(answer.deleted)")
             for kv in answer.prevKvs { keyValue(kv) }
-        case .fields:
-            header(answer.header)
+        } fields: {
             field("Deleted", answer.deleted)
             for kv in answer.prevKvs { fields(of: kv, "Prev") }
-        default: throw unsupported
         }
     }
 
