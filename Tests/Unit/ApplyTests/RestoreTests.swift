@@ -54,7 +54,7 @@ import Testing
         let folder = try HostTests.Folder()
         try FileManager.default.createDirectory(atPath: folder.path + "/n1/other", withIntermediateDirectories: true)
         let host = try host(in: folder, tool: "3.99.0")
-        await #expect(throws: HostFailure.self) { try await host.restore("backup.db", Self.birth, bump: 1) }
+        await #expect(throws: StepFailure.self) { try await host.restore("backup.db", Self.birth, bump: 1) }
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path + "/n1") == ["other"])
     }
 

@@ -1,3 +1,4 @@
+import Base
 import Client
 import QuarterdeckModel
 import QuarterdeckMonitoring
@@ -75,15 +76,7 @@ package final class Application: Sendable {
         findings.saved = state.withLock { $0.saved }
         let members = blueprint.members + record.members.filter { blueprint.member($0.name) == nil }
         let name = blueprint.name
-        async let places = withTaskGroup(of: (String, Findings.Place).self) { group in
-            for member in members {
-                group.addTask {
-                    let place = await MemberHost(member, cluster: name).look()
-                    return (member.name, place)
-                }
-            }
-            return await group.reduce(into: [String: Findings.Place]()) { $0[$1.0] = $1.1 }
-        }
+        async let places = members.concurrentMap(width: members.count) { await MemberHost($0, cluster: name).look() }
         let deadline = ContinuousClock.now + Application.electionLimit
         findings.cluster = try await link.look()
         while let cluster = findings.cluster, cluster.leader == nil, ContinuousClock.now < deadline {
@@ -96,7 +89,7 @@ package final class Application: Sendable {
             findings.cluster?.health = examined.checks?.at.map(examined.health)
         }
         state.withLock { [health = findings.cluster?.health] in $0.health = health }
-        findings.places = await places
+        for (index, place) in await places.enumerated() { findings.places[members[index].name] = place }
         if let snapshot = blueprint.snapshot, blueprint.members.contains(where: { $0.keeper.run == nil }), access(snapshot, R_OK) != 0 {
             findings.snapshotProblem = "the snapshot \(FileFailure(path: snapshot, number: errno))"
         }
@@ -158,8 +151,9 @@ package final class Application: Sendable {
             let plan = plan(findings)
             expected = Array(plan.steps.dropFirst())
             if let (step, start) = open, !plan.steps.contains(where: { $0.isSame(as: step) }) {
-                done.append(Done(step: step, fact: "no answer came, and it is done", milliseconds: Self.milliseconds(since: start)))
-                tell(.ended(step, fact: done[done.count - 1].fact, milliseconds: done[done.count - 1].milliseconds))
+                let (fact, milliseconds) = ("no answer came, and it is done", TimeSpan(.now - start).milliseconds)
+                done.append(Done(step: step, fact: fact, milliseconds: milliseconds))
+                tell(.ended(step, fact: fact, milliseconds: milliseconds))
             }
             open = nil
             state.withLock { $0.file.belongs(to: findings.cluster?.id ?? foundersID) }
@@ -206,7 +200,7 @@ package final class Application: Sendable {
             // Once: it begins anew after this.
             if case .setAside(let name) = next.step { state.withLock { _ = $0.options.replaced.remove(name) } }
             if case .save(let release) = next.step { state.withLock { _ = $0.saved.insert(release) } }
-            let milliseconds = Self.milliseconds(since: start)
+            let milliseconds = TimeSpan(.now - start).milliseconds
             done.append(Done(step: next, fact: fact, milliseconds: milliseconds))
             tell(.ended(next, fact: fact, milliseconds: milliseconds))
         }
@@ -216,11 +210,6 @@ package final class Application: Sendable {
         var found: [String: Set<String>] = [:]
         for step in plan.steps { for (name, version) in step.versions { found[name, default: []].insert(version) } }
         return found
-    }
-
-    private static func milliseconds(since start: ContinuousClock.Instant) -> Int64 {
-        let took = ContinuousClock.now - start
-        return took.components.seconds * 1_000 + took.components.attoseconds / 1_000_000_000_000_000
     }
 
     /// Waits for a leader: only a cluster that has one shows which writes it has carried out.
@@ -293,15 +282,10 @@ package final class Application: Sendable {
         let members = blueprint.members + record.members.filter { blueprint.member($0.name) == nil }
         let patience = Patience(limit: limit) { if let reason = $0 { tell(reason) } }
         let runner = StepRunner(blueprint: blueprint, record: record, link: link, patience: patience, password: password)
-        let left = try await withThrowingTaskGroup(of: String?.self) { group in
-            for member in members {
-                group.addTask {
-                    try await runner.stop(member)
-                    return try await MemberHost(member, cluster: self.blueprint.name).clean(withData: withData)
-                }
-            }
-            return try await group.reduce(into: [String]()) { if let place = $1 { $0.append(place) } }
-        }
+        let left = try await members.concurrentMap(width: members.count) { member in
+            try await runner.stop(member)
+            return try await MemberHost(member, cluster: self.blueprint.name).clean(withData: withData)
+        }.compactMap(\.self)
         guard withData else { return left.sorted() }
         for file in [ApplyRecord.path(in: blueprint.directory), ApplyLock.path(in: blueprint.directory)] { unlink(file) }
         // Those of members that were removed or replaced before stay, and so does whatever else is there.

@@ -55,11 +55,6 @@ package struct ApplyPlan: Hashable, Sendable {
     package var steps: [PlannedStep] = []
     /// Why nothing is done; nil: the steps lead to what the file says.
     package var obstacle: String?
-
-    package init(steps: [PlannedStep] = [], obstacle: String? = nil) {
-        self.steps = steps
-        self.obstacle = obstacle
-    }
 }
 
 extension ApplyStep {

@@ -25,12 +25,6 @@ package struct Blueprint: Hashable, Sendable {
     /// What may not be meant as it is written.
     package var doubts: [Doubt] = []
 
-    package init(name: String, token: String, directory: String) {
-        self.name = name
-        self.token = token
-        self.directory = directory
-    }
-
     package func member(_ name: String) -> Member? { members.first { $0.name == name } }
 }
 

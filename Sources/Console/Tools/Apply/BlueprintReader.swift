@@ -13,7 +13,8 @@ extension Blueprint {
         guard let root = try YAMLFile.composeSettings(text), !root.isNull else {
             throw TextFile.Fault("nothing is in it: two lines make a cluster on this machine, such as name: dev and members: 3")
         }
-        return try BlueprintReader(Entries(root, of: "the cluster", known: BlueprintReader.names), folder: folder, program: program, rules: rules).read()
+        let top = try Entries(root, of: "the cluster", known: BlueprintReader.names)
+        return try BlueprintReader(top: top, folder: folder, program: program, rules: rules).read()
     }
 }
 
@@ -30,17 +31,10 @@ struct BlueprintReader {
     /// etcd advises against more than seven.
     private static let memberLimit = 9
 
-    private let top: Entries
-    private let folder: String
-    private let program: String
-    private let rules: FlagRules
-
-    init(_ top: Entries, folder: String, program: String, rules: FlagRules) {
-        self.top = top
-        self.folder = folder
-        self.program = program
-        self.rules = rules
-    }
+    let top: Entries
+    let folder: String
+    let program: String
+    let rules: FlagRules
 
     func read() throws(TextFile.Fault) -> Blueprint {
         guard let name = try top.text("name") else { throw top.fault(at: "name", "the cluster's name is missing: write a line such as name: dev") }

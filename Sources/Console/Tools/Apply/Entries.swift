@@ -6,8 +6,6 @@ import QuarterdeckYAML
 
 /// The entries of one mapping of the file, each with a name that is known there.
 struct Entries {
-    /// For messages: `the cluster`, `member n1`.
-    let owner: String
     let node: YAMLNode
     private var values: [String: YAMLNode] = [:]
     private var names: [String: YAMLNode] = [:]
@@ -15,7 +13,6 @@ struct Entries {
     /// - Parameter known: as they are written; people also write them in other letters, and with `_`.
     /// - Throws: where an entry is not known, with the word that was probably meant.
     init(_ node: YAMLNode, of owner: String, known: [String]) throws(TextFile.Fault) {
-        self.owner = owner
         self.node = node
         guard case .mapping(let mapping) = node else { throw Entries.fault(node, "\(owner): expected lines of the form name: value") }
         for (name, value) in mapping {
@@ -76,17 +73,13 @@ struct Entries {
 
     static func list(_ node: YAMLNode, _ name: String) throws(TextFile.Fault) -> [String] {
         guard let sequence = node.sequence else { return ListText.words(try text(node, name)) }
-        var found: [String] = []
-        for part in sequence { found.append(try text(part, name)) }
-        return found
+        return try sequence.map { (part) throws(TextFile.Fault) in try text(part, name) }
     }
 
     /// A mapping of names to mappings or nothing, in the order of the file.
     func sections(_ name: String) throws(TextFile.Fault) -> [(name: String, key: YAMLNode, value: YAMLNode)] {
         guard let node = values[name] else { return [] }
         guard case .mapping(let mapping) = node else { throw Entries.fault(node, "\(name): expected a name on each line, with a colon behind it") }
-        var found: [(name: String, key: YAMLNode, value: YAMLNode)] = []
-        for (key, value) in mapping { found.append((try Entries.text(key, name), key, value)) }
-        return found
+        return try mapping.map { (key, value) throws(TextFile.Fault) in (try Entries.text(key, name), key, value) }
     }
 }

@@ -31,12 +31,6 @@ package struct Findings: Hashable, Sendable {
         /// The releases that lie ready where the file has `{version}` in the program's path.
         package var installed: Set<String> = []
 
-        package init(process: Process = .stopped, data: Data = .none, version: String? = nil) {
-            self.process = process
-            self.data = data
-            self.version = version
-        }
-
         var runs: Bool { if case .running = process { true } else { false } }
         var hasData: Bool { data != .none }
     }
@@ -47,18 +41,9 @@ package struct Findings: Hashable, Sendable {
         package var name: String
         package var peerURLs: [String]
         package var clientURLs: [String]
-        package var isLearner: Bool
+        package var isLearner = false
         /// nil: it does not answer.
         package var answer: Answer?
-
-        package init(id: MemberID, name: String, peerURLs: [String], clientURLs: [String], isLearner: Bool = false, answer: Answer? = nil) {
-            self.id = id
-            self.name = name
-            self.peerURLs = peerURLs
-            self.clientURLs = clientURLs
-            self.isLearner = isLearner
-            self.answer = answer
-        }
 
         /// A member that was added and never ran has told nothing yet.
         var hasStarted: Bool { !clientURLs.isEmpty }
@@ -84,29 +69,17 @@ package struct Findings: Hashable, Sendable {
         package var version: String
         /// 0: it knows none.
         package var leader: MemberID
-        package var applied: UInt64
-        package var newest: UInt64
+        package var applied: UInt64 = 0
+        package var newest: UInt64 = 0
         /// The release whose form its data have. Empty before etcd 3.6.
         package var storage = ""
         /// The release to which the cluster is going back. Empty: none.
         package var downgradeTarget = ""
-
-        package init(version: String, leader: MemberID, applied: UInt64 = 0, newest: UInt64 = 0) {
-            self.version = version
-            self.leader = leader
-            self.applied = applied
-            self.newest = newest
-        }
     }
 
     package struct Logins: Hashable, Sendable {
         package var areNeeded: Bool
         package var hasUsers: Bool
-
-        package init(areNeeded: Bool, hasUsers: Bool) {
-            self.areNeeded = areNeeded
-            self.hasUsers = hasUsers
-        }
     }
 
     package struct Cluster: Hashable, Sendable {
@@ -116,11 +89,6 @@ package struct Findings: Hashable, Sendable {
         package var checks: ClusterChecks?
         /// The verdict that the console would show.
         package var health: Health?
-
-        package init(id: UInt64, members: [Listed]) {
-            self.id = id
-            self.members = members
-        }
 
         /// By the rules that the console goes by. The answers are all of the same moment.
         var verdict: ClusterVerdict {

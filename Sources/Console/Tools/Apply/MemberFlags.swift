@@ -3,15 +3,12 @@ import QuarterdeckModel
 /// What a member's process is started with.
 extension Blueprint.Member {
     /// What counts at the first start only: who belongs to the cluster.
-    struct Birth: Hashable, Sendable {
+    struct Birth: Sendable {
         var members: [(name: String, peerURLs: [String])]
         var joins: Bool
         var token: String
 
         var initialCluster: String { members.flatMap { member in member.peerURLs.map { "\(member.name)=\($0)" } }.joined(separator: ",") }
-
-        static func == (a: Birth, b: Birth) -> Bool { a.initialCluster == b.initialCluster && a.joins == b.joins && a.token == b.token }
-        func hash(into hasher: inout Hasher) { hasher.combine(initialCluster) }
     }
 
     /// By name, apart from those of its birth.

@@ -5,11 +5,6 @@ import QuarterdeckProcesses
 import QuarterdeckSystem
 import Synchronization
 
-/// Why a machine did not do what it was told: one line.
-package struct HostFailure: Error, CustomStringConvertible {
-    package var description: String
-}
-
 /// The machine of one member, by way of its shell.
 struct MemberHost: Sendable {
     let member: Blueprint.Member
@@ -20,6 +15,8 @@ struct MemberHost: Sendable {
     private static let limitMilliseconds = 60_000
     /// Copying a snapshot takes as long as it takes.
     private static let restoreMilliseconds = 6 * 3_600_000
+    /// Further lines of a command's output are dropped.
+    private static let lineLimit = 2_000
 
     init(_ member: Blueprint.Member, cluster: String, unitUser: String? = nil) {
         self.member = member
@@ -88,9 +85,8 @@ struct MemberHost: Sendable {
         guard var program = answers.first(where: { $0.name == "exe" })?.value, !program.isEmpty, !arguments.isEmpty else { return nil }
         if program.hasSuffix(MemberHost.deletedMark) {
             let name = program.dropLast(MemberHost.deletedMark.count).split(separator: "/").last.map(String.init) ?? "program"
-            let result = try await order(script.keepProgram(name))
-            try MemberHost.check(result, "keeping the running program")
-            guard let kept = MemberHost.answers(in: result.lines).first(where: { $0.name == "kept" })?.value else { return nil }
+            let answers = try await perform(script.keepProgram(name), "keeping the running program")
+            guard let kept = answers.first(where: { $0.name == "kept" })?.value else { return nil }
             program = kept
         }
         return [program] + arguments.dropFirst()
@@ -141,10 +137,9 @@ struct MemberHost: Sendable {
     func prepareUnit(_ birth: Blueprint.Member.Birth) async throws -> [String] {
         guard case .systemd = member.keeper.manager else { return [] }
         let sandbox = UnitSandbox(user: unitUser, command: member.command(birth))
-        let result = try await order(sandbox.preparation + "\n" + SystemdUnit.linger)
-        try MemberHost.check(result, member.name)
+        let answers = try await perform(sandbox.preparation + "\n" + SystemdUnit.linger, member.name)
         let user = unitUser ?? UnitSandbox.defaultUser
-        return MemberHost.answers(in: result.lines).map { name, path in
+        return answers.map { name, path in
             name == "shared"
                 ? "\(user) may now read \(path)"
                 : "\(user) cannot enter \(path), so a certificate that is replaced there needs a restart"
@@ -178,16 +173,12 @@ struct MemberHost: Sendable {
 
     /// - Returns: where the data are now; nil: there were none.
     func setAside() async throws -> String? {
-        let result = try await order(script.setAside)
-        try MemberHost.check(result, "moving the data")
-        return MemberHost.answers(in: result.lines).first { $0.name == "moved" }?.value
+        try await perform(script.setAside, "moving the data").first { $0.name == "moved" }?.value
     }
 
     /// - Returns: the data directory, if there is something in it that is not the member's.
     func clean(withData: Bool) async throws -> String? {
-        let result = try await order(script.clean(withData: withData))
-        try MemberHost.check(result, "removing its files")
-        return MemberHost.answers(in: result.lines).first { $0.name == "left" }?.value
+        try await perform(script.clean(withData: withData), "removing its files").first { $0.name == "left" }?.value
     }
 
     // MARK: The shell
@@ -201,7 +192,7 @@ struct MemberHost: Sendable {
         let result = try await order(text)
         let answers = MemberHost.answers(in: result.lines)
         // (An answer is always there, whatever else went wrong.)
-        guard !answers.isEmpty else { throw HostFailure(description: MemberHost.reason(result)) }
+        guard !answers.isEmpty else { throw StepFailure(description: MemberHost.reason(result)) }
         return answers
     }
 
@@ -219,7 +210,16 @@ struct MemberHost: Sendable {
         return last ?? "exit \(result.status)"
     }
 
-    private static func check(_ result: Result, _ act: String) throws { if result.status != 0 { throw HostFailure(description: "\(act): \(reason(result))") } }
+    private static func check(_ result: Result, _ act: String) throws {
+        if result.status != 0 { throw StepFailure(description: "\(act): \(reason(result))") }
+    }
+
+    /// Runs a script that must succeed. Returns its answers.
+    private func perform(_ text: String, _ act: String) async throws -> [(name: String, value: String)] {
+        let result = try await order(text)
+        try MemberHost.check(result, act)
+        return MemberHost.answers(in: result.lines)
+    }
 
     private func order(_ text: String, limitMilliseconds: Int = limitMilliseconds) async throws -> Result {
         guard let run = member.keeper.run else { return try await MemberHost.shell(text, limitMilliseconds: limitMilliseconds) }
@@ -231,23 +231,15 @@ struct MemberHost: Sendable {
     /// In a session of its own, which outlives this process if it must: what was begun is brought to its end.
     static func shell(_ line: String, limitMilliseconds: Int = limitMilliseconds) async throws -> Result {
         try await ignoringCancellation {
-            let lines = Lines()
+            let lines = Mutex<[String]>([])
             let process = try await ChildProcess.start(
-                ["/bin/sh", "-c", line], environment: ChildProcess.nodeEnvironment, takesInput: false, line: { lines.append($0) }, ended: { _, _ in })
+                ["/bin/sh", "-c", line], environment: ChildProcess.nodeEnvironment, takesInput: false,
+                line: { line in lines.withLock { if $0.count < lineLimit { $0.append(line) } } }, ended: { _, _ in })
             guard let end = await process.ended(withinMilliseconds: limitMilliseconds) else {
                 process.signal(SIGKILL)
-                throw HostFailure(description: "no end after \(limitMilliseconds / 1_000) s: \(line.prefix(80))")
+                throw StepFailure(description: "no end after \(limitMilliseconds / 1_000) s: \(line.prefix(80))")
             }
-            return Result(status: end.signal.map { 128 + $0 } ?? end.code, lines: lines.all)
+            return Result(status: end.signal.map { 128 + $0 } ?? end.code, lines: lines.withLock(\.self))
         }
     }
-}
-
-/// What a process has printed, within bounds.
-private final class Lines: Sendable {
-    private static let limit = 2_000
-    private let lines = Mutex<[String]>([])
-
-    func append(_ line: String) { lines.withLock { if $0.count < Lines.limit { $0.append(line) } } }
-    var all: [String] { lines.withLock { $0 } }
 }

@@ -38,7 +38,7 @@ struct Patience: Sendable {
     }
 }
 
-/// Why a step came to no good end. One line.
+/// Why a step or a command on a machine failed. One line.
 package struct StepFailure: Error, CustomStringConvertible {
     package var description: String
 }

@@ -31,11 +31,11 @@ struct RestoreTool: Hashable, Sendable {
 
     /// Chooses the first suitable tool among the answers to `search`.
     static func choose(from answers: [(name: String, value: String)], for program: String, bumpsRevision: Bool = false)
-        throws(HostFailure) -> Self
+        throws(StepFailure) -> Self
     {
         let version = answers.first { $0.name == "version" }?.value.split(separator: " ").last
         guard let server = version.flatMap({ Release(reported: String($0)) })?.minor else {
-            throw HostFailure(description: "\(program) does not report its version, so no restore tool can be chosen")
+            throw StepFailure(description: "\(program) does not report its version, so no restore tool can be chosen")
         }
         var tools: [RestoreTool] = []
         for answer in answers where answer.name == "tool" {
@@ -47,14 +47,14 @@ struct RestoreTool: Hashable, Sendable {
         let suitable: [RestoreTool] = tools.filter { $0.restores(for: server) }
         if let tool = suitable.first(where: { !bumpsRevision || $0.neededRelease == nil }) { return tool }
         if let tool = suitable.first, let needed = tool.neededRelease {
-            throw HostFailure(
+            throw StepFailure(
                 description: "\(tool.path) cannot raise the revision, so clients of the earlier cluster would miss "
                     + "writes. Use \(needed.text) or later. If no client has seen more than the snapshot, write "
                     + "bump-revision: 0 into the file")
         }
         let name = server < Release("3.5") ? "etcdctl" : "etcdutl"
         let found = tools.map { "\($0.path) (\($0.release?.text ?? "version unknown"))" }.joined(separator: ", ")
-        throw HostFailure(
+        throw StepFailure(
             description: "restoring a snapshot for etcd \(server.text) needs \(name) \(server.text), and "
                 + (tools.isEmpty ? "none was found" : "its machine has only \(found)")
                 + ". Put it beside \(program) or into the PATH")
