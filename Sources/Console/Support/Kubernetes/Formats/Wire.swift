@@ -14,6 +14,8 @@ package enum Wire {
         package var content: Content
         /// With its tag, as it is stored.
         var raw: ArraySlice<UInt8>
+
+        var payload: ArraySlice<UInt8>? { if case .bytes(let bytes) = content { bytes } else { nil } }
     }
 
     /// All fields in their order; nil: these bytes are no message.
@@ -45,25 +47,19 @@ package enum Wire {
 
     // MARK: Writing
 
-    static func append(_ value: UInt64, to bytes: inout [UInt8]) {
+    static func field(_ number: Int, varint value: UInt64) -> [UInt8] { varint(UInt64(number) << 3) + varint(value) }
+
+    static func field(_ number: Int, fixed64 value: UInt64) -> [UInt8] {
+        varint(UInt64(number) << 3 | 1) + withUnsafeBytes(of: value.littleEndian) { Array($0) }
+    }
+
+    static func field(_ number: Int, _ content: some Collection<UInt8>) -> [UInt8] {
+        varint(UInt64(number) << 3 | 2) + varint(UInt64(content.count)) + content
+    }
+
+    private static func varint(_ value: UInt64) -> [UInt8] {
         var writer = ByteWriter()
         writer.writeVarint(value)
-        bytes += writer.bytes
-    }
-
-    static func append(_ number: Int, varint value: UInt64, to bytes: inout [UInt8]) {
-        append(UInt64(number) << 3, to: &bytes)
-        append(value, to: &bytes)
-    }
-
-    static func append(_ number: Int, fixed64 value: UInt64, to bytes: inout [UInt8]) {
-        append(UInt64(number) << 3 | 1, to: &bytes)
-        for shift in stride(from: UInt64(0), to: 64, by: 8) { bytes.append(UInt8(truncatingIfNeeded: value >> shift)) }
-    }
-
-    static func append(_ number: Int, _ content: some Collection<UInt8>, to bytes: inout [UInt8]) {
-        append(UInt64(number) << 3 | 2, to: &bytes)
-        append(UInt64(content.count), to: &bytes)
-        bytes += content
+        return writer.bytes
     }
 }

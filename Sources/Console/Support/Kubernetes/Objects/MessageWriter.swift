@@ -19,7 +19,7 @@ struct MessageWriter {
         case .quantity:
             var text = "0"
             if let node { text = try quantity(node) }
-            return MessageWriter.field(1, Array(text.utf8))
+            return Wire.field(1, Array(text.utf8))
         case .intOrString: return try intOrString(node)
         case .json: return try json(node, former: former)
         }
@@ -65,7 +65,8 @@ struct MessageWriter {
             let bytes: [UInt8]
             if field.mark == .inlined, case .message(let inner) = field.type {
                 if old != nil, before.isEmpty, names(table.messages[inner]).isDisjoint(with: entries.keys) { continue }
-                bytes = MessageWriter.field(field.number, try fields(table.messages[inner], entries, former: MessageWriter.payload(before.last)))
+                let payload = try fields(table.messages[inner], entries, former: before.last?.payload)
+                bytes = Wire.field(field.number, payload)
             } else if let node = entries[field.name], !node.isNull {
                 bytes = try self.field(field, node, before)
             } else {
@@ -99,14 +100,6 @@ struct MessageWriter {
         return kept
     }
 
-    private static func payload(_ field: Wire.Field?) -> ArraySlice<UInt8>? { if case .bytes(let bytes)? = field?.content { bytes } else { nil } }
-
-    private static func field(_ number: Int, _ payload: [UInt8]) -> [UInt8] {
-        var bytes: [UInt8] = []
-        Wire.append(number, payload, to: &bytes)
-        return bytes
-    }
-
     private func field(_ field: APITable.Field, _ node: WrittenNode, _ before: [Wire.Field]) throws(WritingFault) -> [UInt8] {
         switch field.mark {
         case .repeated, .wrapped: return try repeated(field, node, former: before)
@@ -116,14 +109,13 @@ struct MessageWriter {
     }
 
     private func zero(_ field: APITable.Field, _ before: [Wire.Field]) throws(WritingFault) -> [UInt8] {
-        var bytes: [UInt8] = []
         switch field.type {
-        case .text, .bytes: Wire.append(field.number, EmptyCollection<UInt8>(), to: &bytes)
-        case .boolean, .int32, .int64: Wire.append(field.number, varint: 0, to: &bytes)
-        case .double: Wire.append(field.number, fixed64: 0, to: &bytes)
-        case .message(let message): Wire.append(field.number, try write(message, nil, former: MessageWriter.payload(before.last)), to: &bytes)
+        case .text, .bytes: return Wire.field(field.number, [])
+        case .boolean, .int32, .int64: return Wire.field(field.number, varint: 0)
+        case .double: return Wire.field(field.number, fixed64: 0)
+        case .message(let message):
+            return Wire.field(field.number, try write(message, nil, former: before.last?.payload))
         }
-        return bytes
     }
 
     private func repeated(_ field: APITable.Field, _ node: WrittenNode, former: [Wire.Field]) throws(WritingFault) -> [UInt8] {
@@ -141,7 +133,7 @@ struct MessageWriter {
         for node in nodes { trees.append((try? node.tree()) ?? .null) }
         let old = former.map { field -> Tree in
             var reader = MessageReader(table)
-            return MessageWriter.payload(field).flatMap { reader.read(message, $0) } ?? .null
+            return field.payload.flatMap { reader.read(message, $0) } ?? .null
         }
         if nodes.count == former.count, zip(trees, old).allSatisfy({ $0 == $1 || $0["name"] == $1["name"] }) { return former }
         var places: [Tree: [Int]] = [:], named: [Tree: Int] = [:]
@@ -169,24 +161,25 @@ struct MessageWriter {
         guard case .object(let entries) = node.content else { throw WritingFault(node.line, "\(field.name) has names and values: lines of the form name: value belong here") }
         var old: [String: Wire.Field] = [:]
         for entry in before {
-            guard let fields = MessageWriter.payload(entry).flatMap({ Wire.fields($0) }), let name = MessageWriter.payload(fields.first { $0.number == 1 }) else { continue }
+            guard let fields = entry.payload.flatMap({ Wire.fields($0) }),
+                let name = fields.first(where: { $0.number == 1 })?.payload
+            else { continue }
             old[String(decoding: name, as: UTF8.self)] = fields.last { $0.number == 2 }
         }
         var bytes: [UInt8] = []
         for entry in entries.sorted(by: { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }) {
-            var pair: [UInt8] = []
-            Wire.append(1, entry.name.utf8, to: &pair)
+            var pair = Wire.field(1, entry.name.utf8)
             // Bytes can be absent in a map; a text is then empty.
             if entry.value.isNull {
                 if field.type == .text {
-                    Wire.append(2, EmptyCollection<UInt8>(), to: &pair)
+                    pair += Wire.field(2, [])
                 } else if field.type != .bytes {
                     throw WritingFault(entry.line, "\(entry.name) has no value")
                 }
             } else {
                 pair += try value(2, field.type, entry.value, former: old[entry.name], name: entry.name)
             }
-            Wire.append(field.number, pair, to: &bytes)
+            bytes += Wire.field(field.number, pair)
         }
         return bytes
     }
@@ -194,26 +187,24 @@ struct MessageWriter {
     // MARK: Values
 
     private func value(_ number: Int, _ type: APITable.FieldType, _ node: WrittenNode, former: Wire.Field?, name: String) throws(WritingFault) -> [UInt8] {
-        var bytes: [UInt8] = []
         func fault(_ reason: String) -> WritingFault { WritingFault(node.line, "\(name): \(reason)") }
         switch type {
-        case .text: Wire.append(number, try text(node, name).utf8, to: &bytes)
+        case .text: return Wire.field(number, try text(node, name).utf8)
         case .bytes:
             guard let content = Base64.pasted(try text(node, name)) else { throw fault("base64 belongs here") }
-            Wire.append(number, content, to: &bytes)
+            return Wire.field(number, content)
         case .boolean:
             guard case .plain(let text) = node.content, case .boolean(let isTrue) = PlainScalar(text) else { throw fault("true or false belongs here") }
-            Wire.append(number, varint: isTrue ? 1 : 0, to: &bytes)
+            return Wire.field(number, varint: isTrue ? 1 : 0)
         case .int32, .int64:
             guard case .plain(let text) = node.content, case .number(let digits?) = PlainScalar(text), let value = Int64(digits) else { throw fault("a whole number belongs here") }
             guard type == .int64 || Int32(exactly: value) != nil else { throw fault("\(digits) does not fit into 32 bits") }
-            Wire.append(number, varint: UInt64(bitPattern: value), to: &bytes)
+            return Wire.field(number, varint: UInt64(bitPattern: value))
         case .double:
             guard case .plain(let text) = node.content, case .number(let digits?) = PlainScalar(text), let value = Double(digits) else { throw fault("a number belongs here") }
-            Wire.append(number, fixed64: value.bitPattern, to: &bytes)
-        case .message(let message): Wire.append(number, try write(message, node, former: MessageWriter.payload(former)), to: &bytes)
+            return Wire.field(number, fixed64: value.bitPattern)
+        case .message(let message): return Wire.field(number, try write(message, node, former: former?.payload))
         }
-        return bytes
     }
 
     private func text(_ node: WrittenNode, _ name: String) throws(WritingFault) -> String {
@@ -240,10 +231,8 @@ struct MessageWriter {
         }
         // The first second of year 1 is Go's word for no time.
         if time == UTCTime(seconds: UTCTime.validSeconds.lowerBound) { return [] }
-        var bytes: [UInt8] = []
-        Wire.append(1, varint: UInt64(bitPattern: time.seconds), to: &bytes)
-        Wire.append(2, varint: UInt64(bitPattern: time.nanoseconds), to: &bytes)
-        return bytes
+        return Wire.field(1, varint: UInt64(bitPattern: time.seconds))
+            + Wire.field(2, varint: UInt64(bitPattern: time.nanoseconds))
     }
 
     private func quantity(_ node: WrittenNode) throws(WritingFault) -> String {
@@ -279,18 +268,16 @@ struct MessageWriter {
             }
         case .list, .object: throw WritingFault(node!.line, "a number or a text belongs here")
         }
-        var bytes: [UInt8] = []
-        Wire.append(1, varint: isText ? 1 : 0, to: &bytes)
-        Wire.append(2, varint: UInt64(bitPattern: Int64(number)), to: &bytes)
-        Wire.append(3, text.utf8, to: &bytes)
-        return bytes
+        return Wire.field(1, varint: isText ? 1 : 0) + Wire.field(2, varint: UInt64(bitPattern: Int64(number)))
+            + Wire.field(3, text.utf8)
     }
 
     /// JSON within protobuf. What means the same stays as it was, blanks and all.
     private func json(_ node: WrittenNode?, former: ArraySlice<UInt8>?) throws(WritingFault) -> [UInt8] {
         guard let node, !node.isNull else { return [] }
         let tree = try node.tree()
-        if let former, let raw = MessageWriter.payload(Wire.fields(former)?.last { $0.number == 1 }), TreeJSON.read(Array(raw)) == tree { return Array(former) }
-        return MessageWriter.field(1, TreeJSON.write(tree))
+        let raw = former.flatMap(Wire.fields)?.last { $0.number == 1 }?.payload
+        if let former, let raw, TreeJSON.read(Array(raw)) == tree { return Array(former) }
+        return Wire.field(1, TreeJSON.write(tree))
     }
 }

@@ -76,7 +76,7 @@ package struct StoredObject: Hashable, Sendable {
     private init?(envelope value: [UInt8]) {
         guard let fields = Wire.fields(value[StoredObject.protobufMark.count...]) else { return nil }
         func payload(_ fields: [Wire.Field], _ number: Int) -> ArraySlice<UInt8>? {
-            if case .bytes(let bytes)? = fields.last(where: { $0.number == number })?.content { bytes } else { nil }
+            fields.last { $0.number == number }?.payload
         }
         func text(_ fields: [Wire.Field], _ number: Int) -> String { String(decoding: payload(fields, number) ?? [], as: UTF8.self) }
         guard let type = payload(fields, 1).flatMap({ Wire.fields($0) }) else { return nil }
@@ -165,7 +165,7 @@ package struct StoredObject: Hashable, Sendable {
         guard value.starts(with: mark), let fields = Wire.fields(value[mark.count...]) else { return Array(value[..<place.lowerBound]) + content + value[place.upperBound...] }
         var bytes = mark
         for field in fields {
-            if field.number == 2 { Wire.append(2, (encoding == .cbor ? CBOR.mark : []) + content, to: &bytes) } else { bytes += field.raw }
+            bytes += field.number == 2 ? Wire.field(2, (encoding == .cbor ? CBOR.mark : []) + content)[...] : field.raw
         }
         return bytes
     }
