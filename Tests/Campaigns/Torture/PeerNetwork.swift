@@ -101,7 +101,8 @@ final class PeerNetwork: @unchecked Sendable {
         let source = SocketOwner.find(channel.remoteAddress?.port ?? 0, places[member].port, among: processes.withLock { $0 })
         // Its process is gone already.
         guard let source, source != member else { return channel.close(promise: nil) }
-        let connection = LinkConnection(channel, port: places[member].memberPort) { [unowned self] in connections[$0] = nil }
+        let target = SocketAddress.loopback(port: places[member].memberPort)
+        let connection = LinkConnection(channel, to: target) { [unowned self] in connections[$0] = nil }
         let peer = PeerConnection(connection: connection, link: Link(from: source, to: member))
         connections[ObjectIdentifier(connection)] = peer
         try channel.pipeline.syncOperations.addHandler(LinkHandler(connection, .asking))

@@ -71,8 +71,7 @@ package final class ChildProcess: Sendable {
         let end = process.wait()
         let waiting = state.withLock { state in
             state.end = end
-            defer { state.waiting = [] }
-            return state.waiting
+            return exchange(&state.waiting, with: [])
         }
         // Behind the last write: none may meet another file under this number.
         closeInput()
@@ -113,15 +112,7 @@ package final class ChildProcess: Sendable {
     /// Sends a line to the standard input; returns at once.
     package func send(_ line: [UInt8]) {
         writer.async { [self] in
-            guard let input = state.withLock({ $0.input }) else { return }
-            let bytes = line + [10]
-            var offset = 0
-            while offset < bytes.count {
-                let n = bytes.withUnsafeBytes { write(input, $0.baseAddress! + offset, bytes.count - offset) }
-                if n < 0, errno == EINTR { continue }
-                guard n > 0 else { return } // it has ended
-                offset += n
-            }
+            if state.withLock({ $0.input != nil }) { _ = (line + [10]).withUnsafeBytes(process.write) }
         }
     }
 

@@ -50,16 +50,7 @@ package final class FilterProcess: @unchecked Sendable {
     private static let ignoreBrokenPipes: Void = { _ = signal(SIGPIPE, SIG_IGN) }()
 
     /// False: it reads no more. `finish` says why.
-    package func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        var offset = 0
-        while offset < bytes.count {
-            let moved = Glibc.write(input, bytes.baseAddress! + offset, bytes.count - offset)
-            if moved < 0, errno == EINTR { continue }
-            guard moved > 0 else { return false }
-            offset += moved
-        }
-        return true
-    }
+    package func write(_ bytes: UnsafeRawBufferPointer) -> Bool { input >= 0 && process.write(bytes) }
 
     /// How many bytes came; 0: that was all.
     package func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {

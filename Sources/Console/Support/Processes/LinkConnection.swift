@@ -18,13 +18,7 @@ package final class LinkConnection: @unchecked Sendable {
     /// While it is set, it gets what the one who asks sends, and nothing goes through.
     package var inspect: ((ByteBuffer) -> Void)?
 
-    /// - Parameters:
-    ///   - port: where the process that is asked listens, on 127.0.0.1.
-    ///   - forget: called when both sides have ended.
-    package convenience init(_ channel: any Channel, port: Int, forget: @escaping (ObjectIdentifier) -> Void) {
-        self.init(channel, to: .loopback(port: port), forget: forget)
-    }
-
+    /// - Parameter forget: called when both sides have ended.
     package init(_ channel: any Channel, to target: SocketAddress, forget: @escaping (ObjectIdentifier) -> Void) {
         asking = channel
         self.target = target

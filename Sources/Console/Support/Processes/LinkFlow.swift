@@ -42,7 +42,7 @@ package final class LinkFlow: @unchecked Sendable {
     private static let heldLimitBytes = 8 << 20
 
     private let loop: any EventLoop
-    package private(set) var conditions: LinkConditions
+    package private(set) var conditions = LinkConditions()
     package var source: (any Channel)?
     package var sink: (any Channel)? { didSet { deliver() } }
     private var held: Deque<Held> = []
@@ -56,10 +56,7 @@ package final class LinkFlow: @unchecked Sendable {
     private var isSinkOver = false
     private var isReading = true
 
-    package init(loop: any EventLoop, conditions: LinkConditions = LinkConditions()) {
-        self.loop = loop
-        self.conditions = conditions
-    }
+    init(loop: any EventLoop) { self.loop = loop }
 
     package var isCut: Bool { conditions.cut != nil }
 

@@ -134,4 +134,16 @@ package final class Subprocess: Sendable {
     package func signal(_ number: Int32, toGroup: Bool = false) {
         reaped.withLock { if $0 == nil { kill(toGroup ? -pid : pid, number) } }
     }
+
+    /// Writes to its standard input. Returns false if it does not read any more.
+    func write(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        var offset = 0
+        while offset < bytes.count {
+            let moved = Glibc.write(input, bytes.baseAddress! + offset, bytes.count - offset)
+            if moved < 0, errno == EINTR { continue }
+            guard moved > 0 else { return false }
+            offset += moved
+        }
+        return true
+    }
 }

@@ -17,9 +17,7 @@ package enum OwnExecutable {
     package static var startedPath: String { qd_started_path().map { String(cString: $0) } ?? "" }
 
     package static var path: String {
-        var buffer = [CChar](repeating: 0, count: 4096)
-        let n = readlink("/proc/self/exe", &buffer, buffer.count - 1)
-        let path = n > 0 ? String(decoding: buffer[..<n].map { UInt8(bitPattern: $0) }, as: UTF8.self) : ""
+        let path = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         // Replaced or removed meanwhile: the file that runs is still there under this name.
         return FileManager.default.isExecutableFile(atPath: path) ? path : "/proc/self/exe"
     }

@@ -190,9 +190,7 @@ package struct EtcdSettings {
         return Pair(certificate: certificate, key: key)
     }
 
-    private func isOn(_ flag: String) -> Bool {
-        ["1", "t", "true", "y", "yes", "on"].contains(flags[flag]?.lowercased() ?? "")
-    }
+    private func isOn(_ flag: String) -> Bool { Written.truth(flags[flag] ?? "") == true }
 
     private func path(_ flag: String) -> String? { flags[flag].flatMap(absolute) }
 

@@ -113,10 +113,7 @@ final class SSHSession {
         return process.output.isOpen
     }
 
-    func takeNews() -> [String] {
-        defer { news = [] }
-        return news
-    }
+    func takeNews() -> [String] { exchange(&news, with: []) }
 
     /// Waits for news or the end. For a thread that has nothing else to do: reading is left to `look`.
     var descriptors: [Int32] { [process.output.descriptor, process.errors.descriptor] }

@@ -175,11 +175,7 @@ final class SSHTunnel: ConnectionRoute, @unchecked Sendable {
 
     /// Watches ssh in a thread of its own from now on. Not before the first connection: a command may still have to block signals in all threads.
     private func keep() {
-        let wasKept = lock.withLock {
-            defer { isKept = true }
-            return isKept
-        }
-        if wasKept { return }
+        if lock.withLock({ exchange(&isKept, with: true) }) { return }
         startThread { [self] in
             var session = session
             while true {
