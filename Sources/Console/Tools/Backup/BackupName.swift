@@ -17,12 +17,6 @@ package struct Timeline: Hashable, Comparable, Sendable, CustomStringConvertible
         self.cluster = cluster
         self.start = TimeStamp.rounded(start)
     }
-
-    package init?(_ text: String) {
-        let parts = text.split(separator: "-")
-        guard parts.count == 2, let cluster = TimeStamp.number(parts[0], radix: 16), let start = TimeStamp.moment(parts[1]) else { return nil }
-        self.init(cluster: cluster, start: start)
-    }
 }
 
 /// What a file of a backup has, by its name. Names sort by cluster, timeline, kind and revision.

@@ -199,7 +199,8 @@ package final class BackupService: Sendable {
     private func work(_ schedule: SharedSchedule, _ follower: Follower, _ board: BackupBoard, _ folder: WorkFolder) async {
         let full = FullBackup(link: link, target: target, coding: coding, work: folder)
         while !Task.isCancelled {
-            if let task = schedule.due(at: Clock.now(), accounts: try? follower.accounts?.get()) {
+            let (now, accounts) = (Clock.now(), try? follower.accounts?.get())
+            if let task = schedule.update({ $0.due(at: now, accounts: accounts) }) {
                 do {
                     switch task {
                     case .full: try await makeFull(task, full, follower, schedule, board)
@@ -213,7 +214,7 @@ package final class BackupService: Sendable {
                     board.succeeded("full")
                 } catch {
                     guard !Task.isCancelled else { return }
-                    let pause = schedule.failed()
+                    let pause = schedule.update { $0.failed(at: Clock.now()) }
                     let name: String = task == .proveDeltas ? "the proof" : "the full backup"
                     let wait: String = Format.age(milliseconds: pause)
                     log.error("\(name) failed: \(ClusterLink.reason(error)); next try in \(wait)")
@@ -296,9 +297,7 @@ package final class BackupService: Sendable {
 private final class SharedSchedule: Sendable {
     private let schedule: Mutex<BackupSchedule>
     init(_ schedule: BackupSchedule) { self.schedule = Mutex(schedule) }
-    func due(at now: Moment, accounts: AccountsVersion?) -> BackupSchedule.Work? {
-        schedule.withLock { $0.due(at: now, accounts: accounts) }
+    func update<Value: Sendable>(_ change: @Sendable (inout BackupSchedule) -> Value) -> Value {
+        schedule.withLock { change(&$0) }
     }
-    func update(_ change: @Sendable (inout BackupSchedule) -> Void) { schedule.withLock { change(&$0) } }
-    func failed() -> Int64 { schedule.withLock { $0.failed(at: Clock.now()) } }
 }

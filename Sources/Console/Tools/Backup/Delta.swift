@@ -44,9 +44,11 @@ struct Delta: Hashable, Sendable {
     var arrivals: [Arrival]
     /// Those that keys refer to and that were granted meanwhile, as far as they were still there to ask.
     var leases: [LeaseRecord] = []
+}
 
-    // MARK: The form
+// MARK: The form
 
+extension Delta {
     private static let magic = Array("QDDELTA".utf8) + [1]
     private static let headBytes = magic.count + 4
     /// More than a delta and the largest transaction can have.
@@ -112,15 +114,6 @@ struct Delta: Hashable, Sendable {
             last = change.revision
         }
         guard from > 0, through >= from, through < 1 << 62 else { throw .malformed("revisions \(from) to \(through)") }
-    }
-
-    init(timeline: Timeline, from: Int64, through: Int64, until: Moment, arrivals: [Arrival], leases: [LeaseRecord] = []) {
-        self.timeline = timeline
-        self.from = from
-        self.through = through
-        self.until = until
-        self.arrivals = arrivals
-        self.leases = leases
     }
 
     /// Cuts a file into its deltas as the bytes come. Memory: one of them.

@@ -27,12 +27,7 @@ package struct ControlAnswer: Hashable, Codable, Sendable {
     /// Why nothing was done.
     package var problem: String?
     /// All services, when it was done.
-    package var services: [ServiceGroup.Condition]
-
-    package init(problem: String? = nil, services: [ServiceGroup.Condition] = []) {
-        self.problem = problem
-        self.services = services
-    }
+    package var services: [ServiceGroup.Condition] = []
 }
 
 /// Where the services of a Procfile take orders: a socket in a folder that only this user can open.

@@ -70,10 +70,7 @@ package final class MergedOutput: Sendable {
         let number = Descriptor.write(bytes, to: descriptor)
         guard [ENOSPC, EDQUOT, EFBIG].contains(number) else { return number == 0 }
         // The disk may have room again later. The services do not end for that.
-        let isFirst = hasLost.withLock { hasLost in
-            defer { hasLost = true }
-            return !hasLost
-        }
+        let isFirst = !hasLost.withLock { exchange(&$0, with: true) }
         if isFirst { StandardStream.error.say("quarterdeck: standard output: \(String(cString: strerror(number)).lowercased()). The services continue, and their lines are lost") }
         return true
     }

@@ -1,3 +1,4 @@
+import QuarterdeckPlatform
 import QuarterdeckSystem
 
 /// The services of a Procfile, as goreman reads it: `name: command` in each line, and `#` before what is off. A line that ends with a backslash continues in the
@@ -7,13 +8,7 @@ package struct Procfile: Hashable, Sendable {
         package var name: String
         /// For the shell.
         package var command: String
-        package var line: Int
-
-        package init(name: String, command: String, line: Int = 0) {
-            self.name = name
-            self.command = command
-            self.line = line
-        }
+        package var line = 0
     }
 
     package var entries: [Entry]
@@ -39,7 +34,7 @@ package struct Procfile: Hashable, Sendable {
             guard !command.isEmpty else { throw TextFile.Fault("\(name) has no command", line: number) }
             if let other = entries.first(where: { $0.name == name }) { throw TextFile.Fault("\(name) is in line \(other.line) already", line: number) }
             guard entries.count < Procfile.limit else { throw TextFile.Fault("more than \(Procfile.limit) services", line: number) }
-            entries.append(Entry(name: String(name), command: String(command), line: number))
+            entries.append(Entry(name: name, command: command, line: number))
         }
         if entries.isEmpty { throw TextFile.Fault("no service: a line such as \"web: ./server --port $PORT\" is one") }
     }
@@ -64,13 +59,5 @@ package struct Procfile: Hashable, Sendable {
             guard let text = try TextFile.read(path) else { throw TextFile.Fault("there is no such file") }
             return try Procfile(text)
         } catch { throw CommandFailure(description: error.described(in: path)) }
-    }
-}
-
-extension StringProtocol {
-    /// Without blanks at either end.
-    var trimmed: SubSequence {
-        guard let first = firstIndex(where: { !$0.isWhitespace }), let last = lastIndex(where: { !$0.isWhitespace }) else { return self[endIndex...] }
-        return self[first...last]
     }
 }

@@ -225,8 +225,7 @@ package final class ServiceGroup: Sendable {
         // Only now: whoever waits may start it again, and then has news of its own.
         let waiting = state.withLock { state in
             state.lives[index].process = nil
-            defer { state.lives[index].waiting = [] }
-            return state.lives[index].waiting
+            return exchange(&state.lives[index].waiting, with: [])
         }
         for continuation in waiting { continuation.resume() }
         lookForRest()

@@ -7,31 +7,23 @@ import QuarterdeckSystem
 /// node's service (incident 48, docs/internals/incidents.md). What did not fit is counted, and told once there is room again.
 final class LogSink: @unchecked Sendable {
     // @unchecked: everything that changes is under the condition's lock.
-    static let standardError = LogSink(descriptor: 2)
+    static let standardError = LogSink(.descriptor(2))
 
-    private enum Target {
+    enum Target {
         /// Shared with others, and perhaps a pipe.
         case descriptor(Int32)
         case file(LogFile)
     }
     private let target: Target
-    private let limit: Int
+    /// Bytes that may wait.
+    private let limit = 1 << 20
     private let condition = ThreadCondition()
     private var waiting: [UInt8] = []
     private var dropped = 0
     private var isWriting = false
     private var isStarted = false
 
-    /// - Parameter limit: bytes that may wait.
-    init(descriptor: Int32, limit: Int = 1 << 20) {
-        target = .descriptor(descriptor)
-        self.limit = limit
-    }
-
-    init(file: LogFile, limit: Int = 1 << 20) {
-        target = .file(file)
-        self.limit = limit
-    }
+    init(_ target: Target) { self.target = target }
 
     /// - Parameter line: with its line end.
     func take(_ line: String) {
@@ -73,30 +65,13 @@ final class LogSink: @unchecked Sendable {
                 dropped = 0
             }
         }
-        bytes.withUnsafeBytes { bytes in
-            switch target {
-            case .descriptor(let descriptor): write(bytes, to: descriptor)
-            case .file(let file):
-                // Count the lines that a full disk refused.
-                let lost = bytes[file.write(bytes)...].count { $0 == UInt8(ascii: "\n") }
-                if lost > 0 { condition.withLock { dropped += lost } }
-            }
-        }
-    }
-
-    private func write(_ bytes: UnsafeRawBufferPointer, to descriptor: Int32) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = Glibc.write(descriptor, UnsafeRawBufferPointer(rebasing: rest).baseAddress, rest.count)
-            if count > 0 {
-                rest = rest.dropFirst(count)
-            } else if errno == EAGAIN {
-                var descriptors = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-                poll(&descriptors, 1, -1)
-            } else if errno != EINTR {
-                // Closed: there is nobody to tell.
-                return
-            }
+        switch target {
+        // A failure has no other place to be logged.
+        case .descriptor(let descriptor): _ = Descriptor.write(bytes, to: descriptor)
+        case .file(let file):
+            // Count the lines that a full disk refused.
+            let lost = bytes[bytes.withUnsafeBytes { file.write($0) }...].count { $0 == UInt8(ascii: "\n") }
+            if lost > 0 { condition.withLock { dropped += lost } }
         }
     }
 }

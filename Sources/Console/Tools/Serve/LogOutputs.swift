@@ -58,9 +58,9 @@ struct LogOptions: Hashable, Sendable {
         for output in outputs {
             switch output {
             case .standardError: sinks.append(.standardError)
-            case .standardOutput: sinks.append(LogSink(descriptor: 1))
+            case .standardOutput: sinks.append(LogSink(.descriptor(1)))
             case .file(let path):
-                do throws(FileFailure) { sinks.append(LogSink(file: try LogFile(path, rotation: rotation))) } catch {
+                do throws(FileFailure) { sinks.append(LogSink(.file(try LogFile(path, rotation: rotation)))) } catch {
                     throw CommandFailure(description: "--log-outputs: the log file cannot be opened: \(error)", status: 1)
                 }
             }

@@ -41,16 +41,7 @@ enum ServeHelp {
 
     /// A word that is longer than a line has one to itself.
     static func wrapped(_ text: String, indent: Int) -> [String] {
-        var lines: [String] = []
-        var line = ""
-        for word in text.split(separator: " ") {
-            if !line.isEmpty, indent + line.count + 1 + word.count > columns {
-                lines.append(String(repeating: " ", count: indent) + line)
-                line = ""
-            }
-            line += (line.isEmpty ? "" : " ") + word
-        }
-        return lines + [String(repeating: " ", count: indent) + line]
+        Format.wrapped(text, columns - indent).map { String(repeating: " ", count: indent) + $0 }
     }
 }
 

@@ -41,12 +41,6 @@ package struct DumpHead: Hashable, Sendable {
     package var revision: Int64
     /// The requested ranges. They had no other keys. Empty in a filtered dump.
     package var ranges: [KeyBounds]
-
-    package init(cluster: UInt64, revision: Int64, ranges: [KeyBounds]) {
-        self.cluster = cluster
-        self.revision = revision
-        self.ranges = ranges
-    }
 }
 
 /// What a dump says behind its keys. Without it, it is not whole.
@@ -74,11 +68,6 @@ package struct SourceAccount: Hashable, Sendable {
     package var doubts: [Doubt] = []
     /// What changes nothing about the keys.
     package var notes: [String] = []
-
-    package init(head: DumpHead? = nil, doubts: [Doubt] = []) {
-        self.head = head
-        self.doubts = doubts
-    }
 
     /// It is known that there were more keys.
     package var isIncomplete: Bool { doubts.contains { $0.kind == .incomplete } }

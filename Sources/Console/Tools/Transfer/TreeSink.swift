@@ -81,11 +81,7 @@ package final class TreeSink: DumpSink {
     }
 
     private func write(_ bytes: [UInt8], to file: String, for key: [UInt8] = []) throws(CommandFailure) {
-        let descriptor = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure(errno, key) }
-        defer { close(descriptor) }
-        let number = Descriptor.write(bytes, to: descriptor)
-        guard number == 0 else { throw failure(number, key) }
+        do { try PrivateFile.create(file, bytes) } catch { throw failure(error.number, key) }
     }
 
     private func failure(_ number: Int32, _ key: [UInt8]) -> CommandFailure {

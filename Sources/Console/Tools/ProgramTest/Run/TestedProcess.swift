@@ -44,11 +44,6 @@ final class TestedProcess: Sendable {
     }
 
     func kill() { keeper.killTree() }
-
-    /// Stops all of its processes.
-    func pause() async throws -> PausedTree { try await PausedTree(root: keeper.pid, sparesRoot: true) }
-
-    func descendants() -> Set<pid_t> { end == nil ? ProcessTree.descendants(of: keeper.pid) : [] }
 }
 
 extension Subprocess.End {

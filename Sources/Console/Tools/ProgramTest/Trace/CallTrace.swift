@@ -188,11 +188,6 @@ struct TracedLease: Codable {
     /// Its keys that can belong to a lock. `TracedLocks` decides which of them do.
     private(set) var locks: [HeldKey] = []
 
-    init(id: LeaseID, grantedAt: Milliseconds) {
-        self.id = id
-        self.grantedAt = grantedAt
-    }
-
     mutating func attach(_ key: Key, lock: HeldKey?, by call: TracedCall) {
         guard keys.count < Self.keyLimit else { return }
         if renewedAt == nil { process = call.process }
