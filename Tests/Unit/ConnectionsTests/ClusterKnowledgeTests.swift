@@ -67,8 +67,8 @@ import Testing
             commit: 10, applied: 9, lastIndex: 11)
     }
 
-    private static func status(_ member: MemberID, leader: MemberID, term: Term) -> StatusResponse {
-        .init(
+    private static func status(_ member: MemberID, leader: MemberID, term: Term) -> MemberStatus {
+        statusResponse(
             member: member, leader: leader, term: term, raftIndex: 10 + term.rawValue, appliedIndex: 10, revision: 5,
             version: "3.5.16", databaseBytes: 1, databaseInUseBytes: 1, isLearner: false, latency: .microseconds(300))
     }
@@ -476,9 +476,9 @@ import Testing
     /// The leader was asked first, and its follower a moment later, under load.
     @Test func figuresOfDifferentMomentsMakeNoLag() {
         var knowledge = Self.attached()
-        func status(_ member: MemberID, applied: UInt64) -> StatusResponse {
+        func status(_ member: MemberID, applied: UInt64) -> MemberStatus {
             var answer = Self.status(member, leader: 1, term: 7)
-            (answer.raftIndex, answer.appliedIndex) = (applied, applied)
+            (answer.raftIndex, answer.raftAppliedIndex) = (LogIndex(applied), LogIndex(applied))
             return answer
         }
         knowledge.apply(.status(status(1, applied: 1_829), sentAt: nil), at: Self.at(10))
