@@ -490,7 +490,7 @@ import Testing
     @Test(arguments: ["3.5.33", "3.6.13"]) func theQuotaInOurStatusLimitsTheBytesInUse(version: String) {
         var knowledge = Self.attached()
         var status = Self.status(1, leader: 1, term: 7)
-        (status.version, status.quotaBytes, status.databaseBytes) = (version, 1_000, 990)
+        (status.version, status.dbQuotaBytes, status.dbSizeBytes) = (version, 1_000, 990)
         knowledge.apply(.status(status, sentAt: nil), at: Self.at(10))
         #expect(knowledge.cluster.members[0].limitedBytes == (version == "3.5.33" ? 1 : 990))
     }
