@@ -373,6 +373,7 @@ private struct Model {
         let node = bed.cluster.nodes[0].id
         await bed.cluster.kill(node)
         try await eventually("a word about it", seconds: 60) { try bed.said("gives no answer") && bed.state()?.failure != nil }
+        #expect(!bed.said("no hash"))
         try await bed.cluster.start(node)
         try await bed.client.put("again", "yes", options: CallOptions(timeout: .seconds(30)))
         try await eventually("the next word", seconds: 60) { try bed.said("answers again") && bed.state()?.failure == nil }

@@ -120,7 +120,7 @@ package final class BackupService: Sendable {
             } catch let failure as BrokenFile { throw failure } catch {
                 try Task.checkCancellation()
                 let pause = patience.next()
-                log.warning("the backup cannot begin: \(ClusterLink.reason(error)); next try in \(pause.components.seconds) s")
+                log.warning("the backup cannot begin: \(error); next try in \(pause.components.seconds) s")
                 try await Task.sleep(for: pause)
             }
         }
@@ -217,8 +217,8 @@ package final class BackupService: Sendable {
                     let pause = schedule.update { $0.failed(at: Clock.now()) }
                     let name: String = task == .proveDeltas ? "the proof" : "the full backup"
                     let wait: String = Format.age(milliseconds: pause)
-                    log.error("\(name) failed: \(ClusterLink.reason(error)); next try in \(wait)")
-                    board.failed("full", ClusterLink.reason(error))
+                    log.error("\(name) failed: \(error); next try in \(wait)")
+                    board.failed("full", "\(error)")
                 }
                 board.note()
             }

@@ -134,6 +134,7 @@ package struct ClusterLink: Sendable {
         return BackupNote.KeyHash(revision: revision, hash: answer.hash, compactRevision: answer.compactRevision.rawValue)
     }
 
+    /// Why `keyHash` has failed.
     static func reason(_ error: any Error) -> String {
         guard let error = error as? EtcdError else { return "\(error)" }
         if error.isService(.compacted) { return "the cluster had compacted the revision before it could be asked" }

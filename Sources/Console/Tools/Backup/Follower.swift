@@ -220,7 +220,7 @@ final class Follower: Sendable {
             return WentBack(reason: reason, isProven: header.clusterID.rawValue == cluster)
         } catch {
             // The error also ends `keepAsking`, which would report the outage.
-            noAnswer(ClusterLink.reason(error), at: Clock.now())
+            noAnswer("\(error)", at: Clock.now())
             throw error
         }
     }
@@ -265,7 +265,7 @@ final class Follower: Sendable {
             let (now, timeline, next) = state.withLock { (Clock.now(), $0.draft.timeline, $0.draft.next) }
             let cluster: UInt64, revision: Int64
             do { (cluster, revision) = try await link.position() } catch {
-                noAnswer(ClusterLink.reason(error), at: now)
+                noAnswer("\(error)", at: now)
                 continue
             }
             let silence = state.withLock { state in
