@@ -91,14 +91,14 @@ import Testing
     }
 
     @Test(arguments: [(["a"], 0xa), (["a", "b"], 0xb), (["a", "b", "a"], 0), (["a", "b", "a", "a"], 0)])
-    func anUnnamedLineOfAMixedLogHasNoWriter(writers: [String], expected: UInt64) {
+    func anUnnamedLineOfAMixedLogHasNoWriter(writers: [String], expected: Int) {
         var reader = SourceLineReader(name: "all")
         func record(_ fields: String) -> String { #"{"level":"warn","ts":"2021-11-02T12:30:01.123Z",\#(fields)}"# }
         for id in writers {
             _ = reader.line(record(#""msg":"lost a peer","local-member-id":"\#(id)""#), names: [:], now: Self.now)
         }
         let line = reader.line(record(#""msg":"slow fdatasync","took":"3s""#), names: [:], now: Self.now)
-        #expect(line?.consensus.first?.writer.rawValue ?? 0 == expected)
+        #expect(line?.consensus.first?.writer.rawValue ?? 0 == UInt64(expected))
     }
 
     @Test func aSourceThatBeginsAnewTellsNothingTwice() {
