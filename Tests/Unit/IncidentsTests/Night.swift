@@ -163,7 +163,7 @@ struct Night {
     /// The stated causes, or else the candidates with a question mark.
     func cause(at seconds: Int64) -> String {
         func names(_ causes: [Attribution]) -> [String] {
-            causes.map { "\($0.cause.rawValue)  \($0.member ?? "-")" }
+            causes.map { "\($0.cause.rawValue) \($0.member ?? "-")" }
         }
         let document = document(at: seconds)
         let all = names(document.causes) + document.doubts.map { names($0.candidates).joined(separator: " or ") + "?" }
