@@ -86,8 +86,8 @@ struct ReleaseChanges: Sendable {
             return response != nil
         }
         await reader.close()
-        guard response != refusal.message else { return }
-        throw TortureError("\(caller): expected \(refusal.message), got \(response ?? ""); logs in \(options.directory)")
+        guard let response, response != refusal.message else { return }
+        throw TortureError("\(caller): expected \(refusal.message), got \(response); logs in \(options.directory)")
     }
 
     private func moveLeader(to index: Int) async -> Bool {
