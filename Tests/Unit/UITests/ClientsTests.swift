@@ -171,6 +171,8 @@ import Testing
         connect(201...231)
         connect(201...215)
         #expect(session.screen.contains("at least 201 programs, "))
+        session.type("G")
+        #expect(session.screen.contains("other programs") && !session.screen.contains("(46)"), "\(session.screen)")
     }
 
     @Test func anElectionNamesTheProgramsAndTheFateOfTheirWrites() {

@@ -172,7 +172,6 @@ extension ClientsScreen {
         if !troubles(of: program).isEmpty { marks.append(Span(" !", .warn, .bold)) }
         if !faults(of: program).isEmpty { marks.append(Span(" ▲", .warn, .bold)) }
         var detail = report.isConsole || report.identity.process == 0 ? "" : " \(report.identity.process)"
-        if report.summedPrograms > 0 { detail = " (\(Format.count(report.summedPrograms)))" }
         if !isPresent, !report.isConsole, report.summedPrograms == 0 { detail = program.isOld ? " old" : " left" }
         if program.name.cellWidth + detail.cellWidth + marks.cellWidth > width { detail = "" }
         let name = Format.fitted(program.name, width - marks.cellWidth)
