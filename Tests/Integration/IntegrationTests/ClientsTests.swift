@@ -231,6 +231,8 @@ extension Integration.ClientsTests {
                     \(second.endpointText)/v3/kv/put
                 """
             #expect(try await ChildProcess(["/bin/sh", "-c", script], in: cluster.scratch).exit() == 0)
+            // A thread of its own writes the log, so the line can follow the response.
+            try await eventually("the write in the log") { second.log.contains(#""msg":"write""#) }
             let log = second.log
             let line = try #require(log.split(separator: "\n").first { $0.contains(#""msg":"write""#) })
             for field in [
