@@ -93,7 +93,8 @@ class Caller:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.sessions: dict[Probe, ssl.SSLSession | None] = {}
+        # A session needs its own context, and two threads can each get one from the cache.
+        self.sessions: dict[Probe, tuple[ssl.SSLContext, ssl.SSLSession | None]] = {}
 
     def run(self, probe: Probe, method: str = "KV/Range", message: bytes = SERIALIZABLE_RANGE) -> Verdict:
         return in_time(lambda: self.run_once(probe, method, message), REFUSAL_LIMIT_S)
@@ -104,7 +105,7 @@ class Caller:
                 connection = self.connect(probe, stack)
                 refusal = call(connection, method, message) if probe.request == "gRPC" else request(connection, probe)
                 if probe.resumes and not refusal and isinstance(connection, ssl.SSLSocket):
-                    self.sessions[probe] = connection.session
+                    self.sessions[probe] = (connection.context, connection.session)
                 return Verdict(Answer.REFUSES, refusal) if refusal else Verdict(Answer.ACCEPTS)
         except TimeoutError as error:
             return Verdict(Answer.UNDECIDED, str(error))
@@ -123,7 +124,8 @@ class Caller:
         if probe.caller == "plain":
             return connection
         context = client_context(probe.caller, probe.offer, "h2" if probe.request == "gRPC" else "http/1.1")
-        return stack.enter_context(context.wrap_socket(connection, session=self.sessions.get(probe)))
+        context, session = self.sessions.get(probe, (context, None))
+        return stack.enter_context(context.wrap_socket(connection, session=session))
 
 
 def request(connection: socket.socket, probe: Probe) -> str:
