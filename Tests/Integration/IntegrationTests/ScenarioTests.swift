@@ -74,6 +74,10 @@ extension Integration {
             let played = try await play(try file("title: t\nsteps:\n  - hold: 1s\n  - fault: \(ending)\n", in: scratch))
             #expect(played.status == 0, "\(played)")
             #expect(played.report["canary"]["longestGapMilliseconds"].number ?? 0 >= 800, "\(played)")
+            // The wait for the last test writes is not a part of an outage that has not ended.
+            guard ending.contains("hold") else { return }
+            let milliseconds = 1_000 * (played.report["seconds"].number ?? 0)
+            #expect(played.report["canary"]["longestGapMilliseconds"].number ?? 0 < milliseconds, "\(played)")
         }
 
         @Test func aLeadStepEndsWhenTheNodeLeads() async throws {

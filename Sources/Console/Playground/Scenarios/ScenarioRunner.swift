@@ -112,12 +112,13 @@ package final class ScenarioRunner: Sendable {
         }
         if Task.isCancelled { outcome = .stopped } else if state.withLock({ $0.firstFailure != nil }) { outcome = .failed }
         let seconds = Double(Clock.monotonicNanoseconds() - start) / 1e9
-        let writeGap: Int64 = stage.log.facts.canary.acknowledged == 0 ? 0 : await longestWriteGap()
+        let end: Moment = Clock.now()
+        let writeGap: Int64 = stage.log.facts.canary.acknowledged == 0 ? 0 : await longestWriteGap(until: end)
         await ignoringCancellation { [stage, processes] in
             await processes.end()
             await stage.end()
         }
-        let result = summarize(outcome, seconds: seconds, writeGap: writeGap)
+        let result = summarize(outcome, seconds: seconds, until: end, writeGap: writeGap)
         switch outcome {
         case .passed: tell(.passed)
         case .failed: tell(.failed(result.failure ?? "failed"))
@@ -614,12 +615,12 @@ package final class ScenarioRunner: Sendable {
     }
 
     /// In milliseconds. The test writes are reported late, so it waits for one that is sent from now on. Without one,
-    /// the outage goes on.
-    private func longestWriteGap() async -> Int64 {
+    /// the outage counts until `limit`, or else until the end of that wait.
+    private func longestWriteGap(until limit: Moment? = nil) async -> Int64 {
         let now: Int64 = Clock.now().milliseconds
         func isReported() -> Bool { stage.log.facts.canary.resumed(after: now) != nil }
         _ = try? await until("until the test writes are reported", 2_500, isReported)
-        let end: Int64? = isReported() || Task.isCancelled ? nil : Clock.now().milliseconds
+        let end: Int64? = isReported() || Task.isCancelled ? nil : (limit ?? Clock.now()).milliseconds
         return stage.log.facts.canary.longestGap(since: state.withLock(\.startedAt), until: end)
     }
 
@@ -649,7 +650,9 @@ package final class ScenarioRunner: Sendable {
 
     // MARK: The report
 
-    private func summarize(_ outcome: ScenarioReport.Outcome, seconds: Double, writeGap: Int64) -> ScenarioReport {
+    private func summarize(
+        _ outcome: ScenarioReport.Outcome, seconds: Double, until end: Moment, writeGap: Int64
+    ) -> ScenarioReport {
         let facts = stage.log.facts
         let state = state.withLock { $0 }
         let verdicts = facts.verdicts
@@ -660,7 +663,7 @@ package final class ScenarioRunner: Sendable {
                 atSeconds: rounded(Double(at.milliseconds - state.startedAt) / 1_000),
                 leaderlessMilliseconds: election.vacancy(at: at)?.milliseconds ?? 0)
         }
-        let leaderless = facts.leaderless
+        let leaderless: [Int64] = facts.elections.vacancies(at: end).map(\.milliseconds)
         return ScenarioReport(
             scenario: scenario.name, title: scenario.title, engine: engine, nodes: stage.nodes.count, outcome: outcome,
             failure: outcome == .stopped ? nil : state.firstFailure, seconds: rounded(seconds), steps: state.steps, elections: elections,
