@@ -251,6 +251,10 @@ extension Integration {
                 client.logIn(as: "root", password: "secret")
                 for number in 1...3 { try await client.put("/later/\(number)", "1") }
                 try await client.put("/torn", "TORN" + String(repeating: "x", count: 3_000))
+                // A lone member before 3.5.5 acknowledges a write before its log has it.
+                try await eventually("the entry in the log") {
+                    try Data(contentsOf: URL(fileURLWithPath: member.segment)).contains(Data("TORN".utf8))
+                }
                 try await member.kill()
                 try member.edit(member.database) { $0 = database }
                 try member.edit(member.segment) { bytes in
