@@ -86,6 +86,42 @@ import Testing
         #expect((history.pending != nil) == hasLed)
     }
 
+    /// Each node has a stream of its own, and the console may publish a state before any of them has arrived.
+    @Test func noOrderOfTheFirstReportsBeginsAnElection() {
+        let roles: [[(Int64, ObservedEvent.Kind)]] = [
+            [(0, .roleChanged(.follower)), (10, .roleChanged(.candidate)), (20, .roleChanged(.leader))],
+            [(0, .roleChanged(.follower)), (12, .roleChanged(.preCandidate)), (22, .roleChanged(.follower))],
+            [(0, .roleChanged(.follower))],
+        ]
+        var failedSeeds: [UInt64] = []
+        for seed in 1...300 as ClosedRange<UInt64> {
+            var generator = SeededGenerator(seed: seed)
+            var history = ElectionHistory(keepsSteps: true)
+            history.evidence.setMembers([1, 2, 3].map { MemberState(id: $0, name: "n\($0)", endpoint: "") })
+            history.lanes = [1, 2, 3].map { NodeLane(member: $0, name: "n\($0)") }
+            history.clock = Self.at(Bool.random(using: &generator) ? -10 : 100)
+            for place in 0..<3 { _ = history.lanes[place].take(.answers, .starting, at: history.clock) }
+            var streams = roles
+            var hasBegun = false
+            while let place = streams.indices.filter({ !streams[$0].isEmpty }).randomElement(using: &generator) {
+                let (time, kind) = streams[place].removeFirst()
+                let (node, at) = (MemberID(UInt64(place + 1)), Self.at(time).microseconds)
+                if time == 20, Bool.random(using: &generator) {
+                    history.add(NodeSample(node: node, atMicroseconds: at, role: .leader, term: 1, leader: node))
+                } else {
+                    history.add([RaftEvent(node: node, atMicroseconds: at, term: time == 20 ? 1 : 0, kind: kind)])
+                }
+                history.refreshPending()
+                hasBegun = hasBegun || history.pending != nil
+            }
+            if hasBegun { failedSeeds.append(seed) }
+            let end = Self.at(200).microseconds
+            history.add([RaftEvent(node: 1, atMicroseconds: end, term: 1, kind: .roleChanged(.follower))])
+            #expect(history.pending != nil, "seed \(seed): the leader has stepped down")
+        }
+        #expect(failedSeeds.count == 0, "first: \(failedSeeds.prefix(3))")
+    }
+
     /// The members report that the leader was lost, and that the next node has committed.
     private static func elect(_ history: inout ElectionHistory, lostAt: Int64, committedAt: Int64) -> Int64? {
         let old = history.evidence.leaders[history.evidence.leaders.count - 1]

@@ -257,10 +257,16 @@ package struct ElectionHistory: Hashable, Sendable {
         let states = lanes.map { $0.state(at: clock) }
         let content = states.count { $0 == .leader || $0 == .follower || $0 == .learner }
         let isCalm = states.contains(.leader) && content > lanes.count / 2
+        // The nodes' reports arrive in any order. A role from before the victory says nothing about the term's end.
+        let victory: Moment? = before.since ?? terms.last { $0.term == before.term }?.at
+        let news: [MemberCondition?] = zip(lanes, states).map { lane, state in
+            guard let victory, lane.absences.isEmpty, lane.toldAt != nil else { return state }
+            return lane.roles.contains { $0.at >= victory && $0.at <= clock } ? state : .unknown
+        }
         // A leader that cannot be asked, or does not report its role, may still lead.
-        let last = lane(of: before.id).flatMap { states[$0] }
+        let last = lane(of: before.id).flatMap { news[$0] }
         let isGone = ![.leader, .unreachable, .unknown, .answers].contains(last) && !hasPolledLeader
-        let tries = states.contains(.candidate) || states.contains(.preCandidate) || states.contains(.noLeader)
+        let tries = news.contains(.candidate) || news.contains(.preCandidate) || news.contains(.noLeader)
         guard !isCalm, isGone || tries else { return pending = nil }
         // Without a majority, campaigns pile up for hours. The pause grows with them, so that the cost stays level.
         if let pending, case let age = clock.since(pending.lostAt), age > .seconds(60), !pending.isSlowed,

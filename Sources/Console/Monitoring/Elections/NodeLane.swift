@@ -53,7 +53,7 @@ package struct NodeLane: Hashable, Sendable {
 
     /// A role from the cluster's status. Its time is that of the console, which may be behind or ahead of the events.
     private mutating func inferRole(_ state: MemberCondition, at: Moment) {
-        if let last = roles.last, last.state != state { inferredAt.append(at, limit: 16) }
+        if roles.last.map({ $0.state != state }) ?? (state == .starting) { inferredAt.append(at, limit: 16) }
         setRole(state, at: at)
     }
 
