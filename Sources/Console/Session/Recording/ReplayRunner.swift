@@ -291,6 +291,11 @@ package final class ReplayRunner: CommandRunner {
             // The user jumped again during the read.
             guard state.target == (isJump ? moment : nil) else { return }
             let here = ReplayRunner.position(state)
+            // The clock has reached the end of the old window, whose last events may not be delivered yet.
+            if !isJump {
+                let due = state.events[state.next...].prefix { $0.at <= here }
+                mailbox.post(.playback(Playback(events: due, until: here)))
+            }
             state.start = all.first?.start ?? state.start
             state.end = max(end ?? state.end, state.start)
             let shown = moment.clamped(to: state.start...state.end), last = next?.earlier(by: .milliseconds(1)) ?? state.end
