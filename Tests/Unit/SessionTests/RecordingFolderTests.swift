@@ -203,4 +203,29 @@ import Testing
             shown == Array(stride(from: 4_500, through: shown[shown.count - 1], by: 5)),
             "no line is missing or comes twice")
     }
+
+    @Test func aReplayShowsTheEventInTheLastMillisecondOfAFile() async throws {
+        let writer = try makeWriter()
+        try record(0..<900, writer)
+        var last = ClusterState(name: "shop", kind: .attached, connection: .connected)
+        last.revision = Revision(899)
+        try writer.append([RecordedEvent(at: time(900).earlier(by: .milliseconds(1)), event: .cluster(last))])
+        try record(900..<920, writer)
+        let mailbox = Mailbox()
+        let runner = try ReplayRunner(try RecordingFolder(path: path), at: time(890), mailbox: mailbox)
+        defer { runner.abandon() }
+        var shown: [Int64] = []
+        func wait(for second: Int64) async throws {
+            try await mailbox.wait("second \(second)") {
+                for case .playback(let part) in mailbox.take() { shown += revisions(part.events) }
+                return shown.contains(second)
+            }
+        }
+        runner.start()
+        try await wait(for: 890)
+        runner.perform(.replay(.speed(100)))
+        runner.perform(.replay(.play))
+        try await wait(for: 915)
+        #expect(shown.suffix(7) == [890, 895, 899, 900, 905, 910, 915])
+    }
 }
