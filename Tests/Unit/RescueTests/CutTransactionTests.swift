@@ -1,5 +1,6 @@
 import Base
 import Foundation
+import QuarterdeckModel
 import Replica
 import Store
 import Testing
@@ -78,6 +79,18 @@ import Testing
         } check: { result, name in
             #expect(result.doubtful.isSuperset(of: oldKeys(in: result)), name)
         }
+    }
+
+    /// Neither a branch nor an entry names the rest of the last transaction.
+    @Test(arguments: engines) func aCutAtTheEndCountsAsLost(_ engine: MemberDirectory.Engine) throws {
+        let member = try damagedMember(engine)
+        try FileManager.default.removeItem(atPath: member.segment)
+        try member.wipeBranchPages()
+        try member.wipePages(with: Self.value(Self.keyCount - 1, version: 2))
+        let result = try member.rescue()
+        try #require(result.report.notice.revision == Revision(61) && !oldKeys(in: result).isEmpty)
+        #expect(result.report.notice.lost.last == RescueNotice.Loss(from: Revision(61), to: nil))
+        #expect(result.doubtful.contains(Self.key(Self.keyCount - Self.putsPerTransaction)))
     }
 
     /// The page is well-formed, so the tree looks whole. No replay can start before the log's first entry.

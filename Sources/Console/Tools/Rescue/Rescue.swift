@@ -37,7 +37,7 @@ package final class Rescue {
             where id == trial.later.lowerBound || plan.scan[id - 1].position != plan.scan[id].position {
                 tables.append(id)
             }
-            try report.noteLaterRecords(after: store.revision, in: tables)
+            try report.noteLaterRecords(after: store.revision, in: tables, plan.newest)
             store = try KeyValueStore.load(from: tables)
         }
         guard !tables.ids.isEmpty || report.notice.isComplete else {

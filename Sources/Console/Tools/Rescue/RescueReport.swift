@@ -47,7 +47,7 @@ package struct RescueReport: Sendable {
         try judgeContradictions(plan, trial)
         try judgeReplay(plan, replay)
         let firstOpen: Revision? = try judgeOpenCases(plan, trial)
-        judgeEnd(directory, plan, trial, firstOpen: firstOpen)
+        try judgeEnd(directory, plan, trial, firstOpen: firstOpen)
         judgeUsers(replay)
         if engine == .etcd, !replay.start.ids.isEmpty {
             notes.append("etcd's database does not have checksums, so damage inside of an old value cannot be found.")
@@ -61,13 +61,25 @@ package struct RescueReport: Sendable {
     }
 
     /// Loose pages have revisions that the log does not have, and they were added to `tables`.
-    mutating func noteLaterRecords(after revision: Revision, in tables: RescuedTables) throws {
+    mutating func noteLaterRecords(after revision: Revision, in tables: RescuedTables, _ commit: Commit) throws {
         let gaps = tables.ids(from: revision.next).lazy.map { tables[$0].position }.gaps(above: revision)
-        let last = tables.ids.last.map { tables[$0].position.revision } ?? revision
         notice.lost.removeAll { $0.to == nil }
-        notice.lost += gaps.map { .init(from: $0.lowerBound, to: $0.upperBound) } + [.init(from: last.next, to: nil)]
+        notice.lost += gaps.map { .init(from: $0.lowerBound, to: $0.upperBound) }
+        let end: Revision? = try tables.ids.last.map { try judgeLastRecord($0, in: tables, commit) }
+        notice.lost.append(.init(from: end ?? revision.next, to: nil))
         if let gap = gaps.last { notice.doubts.insert(.first...gap.upperBound) }
         try doubtChanges(from: revision.next, in: tables)
+    }
+
+    /// A page can end inside of a transaction, and a lost page after it may have had the rest.
+    /// - Returns: the revision at which the lost end begins.
+    private mutating func judgeLastRecord(
+        _ id: Record.ID, in tables: RescuedTables, _ commit: Commit
+    ) throws -> Revision {
+        let revision: Revision = tables[id].position.revision
+        guard !commit.provesEnd(after: id), notice.lost.last?.to != revision else { return revision.next }
+        try doubtChanges(from: revision, in: tables)
+        return revision
     }
 
     private mutating func problem(_ text: String) { notice.problems.append(text) }
@@ -242,7 +254,7 @@ package struct RescueReport: Sendable {
 
     private mutating func judgeEnd(
         _ directory: MemberDirectory, _ plan: RescuePlan, _ trial: Trial, firstOpen: Revision?
-    ) {
+    ) throws {
         let (log, applied) = (plan.log, plan.newest.applied.index)
         if log.files.isEmpty {
             problem(
@@ -254,10 +266,15 @@ package struct RescueReport: Sendable {
         } else {
             return
         }
-        if notice.lost.last?.to != nil || notice.lost.isEmpty {
-            // If the replay has applied more than the member, a lost write may have a revision that the result has too.
-            notice.lost.append(.init(from: min(notice.revision.next, firstOpen ?? .limit), to: nil))
+        guard notice.lost.last?.to != nil || notice.lost.isEmpty else { return }
+        let (start, tables) = (trial.replay.start, trial.replay.tables)
+        var end: Revision = notice.revision.next
+        // A replay makes whole revisions.
+        if let last = start.ids.last, tables[last].position.revision == notice.revision {
+            end = try judgeLastRecord(last, in: tables, start.commit)
         }
+        // If the replay has applied more than the member, a lost write may have a revision that the result has too.
+        notice.lost.append(.init(from: min(end, firstOpen ?? .limit), to: nil))
     }
 
     private mutating func judgeUsers(_ replay: Replay) {

@@ -94,6 +94,9 @@ struct Commit {
         return place < ids.count && ids[place] == id
     }
 
+    /// Whether the tree has this record, and has not lost its last page.
+    func provesEnd(after id: Record.ID) -> Bool { contains(id) && holes.allSatisfy { $0.upperBound < .limit } }
+
     func isWhole(through revision: Revision = .limit) -> Bool {
         damagedTables.isDisjoint(with: Self.ruleTables) && holes.allSatisfy { $0.lowerBound > revision }
     }
