@@ -81,6 +81,29 @@ import Testing
         }
     }
 
+    /// The rest of the page is intact, and the damaged cell does not show its position.
+    @Test(arguments: engines) func aCellWithoutAPositionMakesOldValuesDoubtful(_ engine: MemberDirectory.Engine) throws
+    {
+        let member = try damagedMember(engine)
+        try FileManager.default.removeItem(atPath: member.segment)
+        try forEachVictim(of: member) { victim in
+            let (transaction, sub) = (Self.keyCount + victim).quotientAndRemainder(dividingBy: Self.putsPerTransaction)
+            let position = Table.revisionKey(main: Int64(transaction + 2), sub: UInt32(sub), isTombstone: false)
+            try member.edit(member.database) { bytes in
+                let data = Data(bytes)
+                var from = 0
+                while let value = data.range(of: Data(Self.value(victim, version: 2)), in: from..<data.count) {
+                    let key = try #require(
+                        data.range(of: Data(position), options: .backwards, in: 0..<value.lowerBound))
+                    bytes.replaceSubrange(key, with: repeatElement(0, count: key.count))
+                    from = value.upperBound
+                }
+            }
+        } check: { result, name in
+            #expect(!oldKeys(in: result).isEmpty && result.doubtful.isSuperset(of: oldKeys(in: result)), name)
+        }
+    }
+
     /// Neither a branch nor an entry names the rest of the last transaction.
     @Test(arguments: engines) func aCutAtTheEndCountsAsLost(_ engine: MemberDirectory.Engine) throws {
         let member = try damagedMember(engine)

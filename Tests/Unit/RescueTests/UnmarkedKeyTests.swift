@@ -33,6 +33,25 @@ import Testing
         #expect(result.doubtful == [victim, Array(".victims/one".utf8)])
     }
 
+    /// A server that has lost a key records its next update as a creation, with a wrong version.
+    @Test func aSecondCreationAcrossALossIsDoubtful() throws {
+        func value(_ number: Int) -> [UInt8] { Array("value \(number) ".utf8) + repeatElement(0x2e, count: 1_200) }
+        let other = Array("/victims/two".utf8)
+        var work = Workload(seed: 1, count: 0)
+        for number in 0..<30 {
+            let key = [0: victim, 25: other][number] ?? Array("key \(number)".utf8)
+            work.add(.put, PutRequest(key: key, value: value(number)).encode)
+        }
+        let member = try StoppedMember(.etcd, work.commands, unapplied: 0)
+        try FileManager.default.removeItem(atPath: member.segment)
+        try member.wipePages(with: value(10))
+        #expect(try member.rescue().doubtful.contains(other) == false)
+
+        try member.edit(member.database) { $0.replace(victim, with: other) }
+        let result = try member.rescue()
+        #expect(result.keys[other]?.value == value(25) && result.doubtful.contains(other))
+    }
+
     /// No replay can start before the compaction, so only the audit reads this entry.
     @Test func aCompactedTransactionIsComparedWithTheLog() throws {
         var work = Workload(seed: 1, count: 0)

@@ -157,6 +157,7 @@ package struct RescueReport: Sendable {
     /// Any older key may be the one that an orphan has changed. In a patched start, the lost pages explain orphans.
     private mutating func judgeNames(_ replay: Replay) throws {
         let tables = replay.tables
+        notice.doubts.keys.formUnion(try replay.start.repeatedCreations(in: tables.scan).map(tables.key))
         let orphans = replay.start.isPatched ? [] : replay.start.orphans(in: tables.scan)
         guard let last = orphans.last.map({ tables[$0].position.revision }) else { return }
         problem(

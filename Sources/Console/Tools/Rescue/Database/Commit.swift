@@ -26,7 +26,7 @@ struct Commit {
     private(set) var newest = Revision.first
     /// The revisions in which records are or may be missing.
     private(set) var holes: [ClosedRange<Revision>] = []
-    /// The tree names these records, but does not have them: the first of each lost page, and those of damaged cells.
+    /// The records that the tree may have lost: the first of each lost or damaged page, and those of damaged cells.
     private(set) var missingPositions: [Record.Position] = []
     private var roots: [Table: TableRoot] = [:]
 
@@ -147,7 +147,7 @@ struct Commit {
             if !leaf.isWhole { damaged.append(bounds) }
             return true
         }
-        missingPositions += missing.compactMap { $0.lower.flatMap(Record.Position.init) }
+        missingPositions += (missing + damaged).compactMap { $0.lower.flatMap(Record.Position.init) }
         holes = (missing + damaged).map { bounds in
             let (lower, upper) = (
                 bounds.lower.flatMap(Record.Position.init), bounds.upper.flatMap(Record.Position.init)

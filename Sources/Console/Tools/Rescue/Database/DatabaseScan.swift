@@ -9,7 +9,7 @@ struct DatabaseScan {
     struct KeyLeaf {
         fileprivate var members: Range<Int>
         var isWhole: Bool
-        /// The positions of its cells whose values are damaged.
+        /// The positions that its damaged cells may have had, if they continued a transaction.
         var damaged: [Record.Position]
     }
 
@@ -102,12 +102,16 @@ struct DatabaseScan {
                 records.count == start || records[records.count - 1].position < record.position
             else {
                 isWhole = false
-                if let position = Record.Position(tableKey: cell.key) { damaged.append(position) }
+                if Record.Position(tableKey: cell.key)?.sub != 0, let last = records[start...].last {
+                    damaged.append(last.position.next)
+                }
                 continue
             }
             records.append(record)
             if lease != .none { leases[lease] = min(leases[lease] ?? .limit, record.position.revision) }
         }
+        // The cells that the page has dropped may have followed any record.
+        if !leaf.isWhole { damaged = records[start...].map(\.position.next) }
         guard records.count > start || isWhole else { return }
         keyLeaves[page] = KeyLeaf(members: start..<records.count, isWhole: isWhole, damaged: damaged)
     }

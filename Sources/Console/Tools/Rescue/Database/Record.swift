@@ -13,6 +13,9 @@ struct Record {
         /// The number of the change in its transaction.
         var sub: UInt32
 
+        /// In the same transaction.
+        var next: Position { Position(revision: revision, sub: sub &+ 1) }
+
         static func < (a: Position, b: Position) -> Bool {
             a.revision.rawValue != b.revision.rawValue ? a.revision.rawValue < b.revision.rawValue : a.sub < b.sub
         }

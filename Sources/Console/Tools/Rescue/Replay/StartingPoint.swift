@@ -92,6 +92,26 @@ struct StartingPoint {
         return orphans
     }
 
+    /// The creations that follow a put of their key across a loss, unless the key is deleted later. Either a deletion
+    /// is lost, or a server has run without the put, and has taken an update for a creation.
+    func repeatedCreations(in scan: DatabaseScan) -> [Record.ID] {
+        guard !lost.isEmpty else { return [] }
+        // By the checksum of the key.
+        var lastPuts: [UInt32: Revision] = [:]
+        var creations: [UInt32: Record.ID] = [:]
+        for (place, record) in scan.records.enumerated() where !record.isMark {
+            let (key, revision): (UInt32, Revision) = (record.fingerprint.key, record.position.revision)
+            if record.isTombstone {
+                (lastPuts[key], creations[key]) = (nil, nil)
+            } else if let put = lastPuts.updateValue(revision, forKey: key), record.isCreation,
+                revision > commit.compacted, lost.contains(where: { $0.overlaps(put...revision) })
+            {
+                creations[key] = Record.ID(place)
+            }
+        }
+        return Array(creations.values)
+    }
+
     /// The revisions above the compaction that lack changes, ascending.
     private func gaps(_ scan: DatabaseScan, _ survey: LogSurvey) -> [ClosedRange<Revision>] {
         let positions = ids.lazy.map { scan[$0].position }
