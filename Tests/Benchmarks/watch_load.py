@@ -10,6 +10,7 @@ from contextlib import contextmanager
 
 from harness.member import Member
 from harness.terminal import Terminal
+from terminal_keys import ESCAPE
 
 RARE_COUNT = 100
 FLOOD_KEYS = 1_000
@@ -48,7 +49,7 @@ def key_press_p99_ms(console: Terminal, count: int) -> float:
         began = time.monotonic()
         console.send(b":")
         spans.append((console.wait(b"Menu") - began) * 1e3)
-        console.send(b"\x1b")
+        console.send(ESCAPE)
         time.sleep(0.15)
     return float(sorted(spans)[int(count * 0.99) - 1])
 
@@ -104,7 +105,7 @@ def measure(start: Callable[[], Terminal], write: list[str], member: Member, rat
         show(f"  of {RARE_COUNT} rare events, listed 30 s later", f"{rare_events_shown(console):7}")
         console.send(b"/.count<0\r")
         cost("  with a condition on a field", console)
-        console.send(b"\x1b")
+        console.send(ESCAPE)
         time.sleep(0.2)
         console.send(b"v")
         cost("  with every event listed", console)
