@@ -15,6 +15,7 @@ private struct Listing: Decodable {
     struct Program: Decodable {
         var name: String
         var users: [String]
+        var isSum: Bool?
         var calls: Int
         var failed: Int
         var locks: [Lock]
@@ -249,6 +250,25 @@ extension Integration.ClientsTests {
             )
             let listing = try await Listing.read(first.endpointText, ["--user", "root:r"], in: cluster.scratch)
             #expect(listing.programs?.contains { $0.users == ["app"] } == true)
+        }
+    }
+
+    @Test func theProgramsBeyondTheLimitAreOneSum() async throws {
+        try await withServers { cluster in
+            let endpoint = cluster.nodes[0].endpointText
+            // A link gives each process its own name. The first 15 programs return after they have lost their rows.
+            let script = """
+                set -e
+                for number in $(seq 231) $(seq 15); do
+                    ln -sf /usr/bin/curl \(cluster.scratch.path)/app-$number
+                    \(cluster.scratch.path)/app-$number -sf -d '{"key":"YQ=="}' \(endpoint)/v3/kv/put
+                done
+                """
+            #expect(try await ChildProcess(["/bin/sh", "-c", script], in: cluster.scratch).exit() == 0)
+            let programs = try #require(try await Listing.read(endpoint, in: cluster.scratch).programs)
+            #expect(programs.count { $0.isSum == true } == 1)
+            // The sum also has the calls that waited for the node's start.
+            #expect(programs.reduce(0) { $0 + $1.calls } >= 231 + 15)
         }
     }
 

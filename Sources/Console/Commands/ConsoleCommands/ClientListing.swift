@@ -15,7 +15,8 @@ struct ClientListing: Encodable {
         var users: [String]
         var present: Bool
         var runs: Int
-        var summedPrograms: Int?
+        /// The row of the programs beyond the limit. Their number is not known, since one may leave and return.
+        var isSum: Bool?
         var members: [String]
         var connections: Int
         var calls: Int
@@ -132,7 +133,7 @@ struct ClientListing: Encodable {
             name: program.name, process: identity.process == 0 ? nil : identity.process, address: identity.address,
             library: identity.library, certificate: identity.certificate.isEmpty ? nil : identity.certificate,
             users: report.users, present: program.isPresent(at: now), runs: report.runs,
-            summedPrograms: report.summedPrograms == 0 ? nil : report.summedPrograms,
+            isSum: report.summedPrograms == 0 ? nil : true,
             members: report.members.map(name(of:)).sorted(), connections: report.connections, calls: report.callCount,
             failed: report.failedCount, receivedBytes: report.receivedBytes, sentBytes: report.sentBytes,
             callsPerSecond: program.rate(at: now, \.calls),
