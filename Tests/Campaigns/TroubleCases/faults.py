@@ -63,6 +63,8 @@ def new_cluster(cluster: Cluster, fault: Fault) -> None:
     member = cluster.members[fault["member"]]
     member.erase()
     member.founders = [member]
+    # The new cluster has no accounts, and etcd 3.4 refuses an unknown token even then.
+    member.client.token = ""
     member.start()
     require(lambda: member.client.delete("absent"), f"{member.name} to found its cluster")
 
