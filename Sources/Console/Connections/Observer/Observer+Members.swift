@@ -236,11 +236,16 @@ extension Observer {
             given: given.compactMap(\.identity) + balanced, advertised: advertised.compactMap(\.identity),
             isFinal: !awaitsLogin)
         let chosen = ClusterFingerprint(cluster: contact.identity.clusterID)
+        let misjudged: [EndpointStatus] = statuses.filter {
+            $0.identity.map(contact.identity.isForeign) == !$0.isForeign
+        }
         if let reason = chosen.difference(from: ClusterFingerprint(cluster: before.clusterID)) {
             forgetCluster(before.isChosen ? reason : nil)
+        } else if !before.isChosen, misjudged.contains(where: { !$0.isForeign }) {
+            // Until the first choice, another cluster's response has counted for the member with the same ID.
+            forgetCluster(nil)
         }
-        for probed in statuses {
-            guard let found = probed.identity, contact.identity.isForeign(found) != probed.isForeign else { continue }
+        for probed in misjudged {
             directory.change([probed.endpoint]) { $0.isForeign.toggle() }
             reportEndpoint(at: probed.endpoint)
         }

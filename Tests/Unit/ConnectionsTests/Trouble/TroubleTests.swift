@@ -1,5 +1,6 @@
 import Foundation
 import QuarterdeckModel
+import QuarterdeckMonitoring
 import QuarterdeckTestNeeds
 import Testing
 
@@ -122,6 +123,16 @@ import Testing
         let health = Self.check(Fault(kind: "new-cluster", member: 0))
         #expect(health.sentence.hasPrefix("The endpoints lead to 2 clusters: c1 (m0, m1, m2) at "))
         #expect(health.sentence.contains("f0 (m0) at http://m0:2379"))
+    }
+
+    /// The other cluster has the member's ID, and responds before the console knows which cluster is the user's.
+    @Test(arguments: 0..<3) func theFirstResponseOfAnotherClusterIsNotTheMembers(member: Int) throws {
+        let bench = ObserverBench(TroubleCase(faults: [Fault(kind: "new-cluster", member: member)]), .console)
+        bench.run(seconds: 14)
+        let (cluster, now) = (bench.observer.cluster, bench.cluster.now)
+        let verdict = try #require(cluster.verdict(at: now).members.first { $0.name == "m\(member)" })
+        #expect(verdict.age(at: now)?.hasPrefix("≥") == true)
+        #expect(cluster.members.map { $0.commit != nil } == (0..<3).map { $0 != member })
     }
 
     @Test func onlyTheFollowersMayFailWhileTheyCannotReachEachOther() {
