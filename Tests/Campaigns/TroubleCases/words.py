@@ -24,7 +24,9 @@ MEMBER_FAULTS = {
 # The wording of the outlets. The patterns are loose, so that a new phrase for the same statement is still checked.
 NAMES = r"m\d+(?:(?:,? and |,? or |, )m\d+)*"
 NO_ANSWER = re.compile(r"No (endpoint answers|member answers|answer)")
-NO_QUORUM = re.compile(r"(?i)\b(no (quorum|majority(?! agrees))|quorum (is|was|has been) lost|lost (its|the) quorum)\b")
+NO_QUORUM = re.compile(
+    r"(?i)\b(no (quorum|majority(?! agrees| has the same hash))|quorum (is|was|has been) lost|lost (its|the) quorum)\b"
+)
 NO_LEADER = re.compile(r"(?i)\bno leader\b")
 CAN_WRITE = "Can write"
 CANNOT_WRITE = "Cannot write."
@@ -42,6 +44,8 @@ NOT_STARTED = re.compile(r"\b(has not|has never|never) (yet )?(been )?started\b"
 # After such a step, a start is part of a repair.
 STEPS = "Stop|Restore|Rescue|Remove|Delete|Replace|Renew"
 REPAIR = re.compile(rf"\b({STEPS})\b|([.:,] |\d |^)({STEPS.lower()})\b|snapshot res|member add")
+# Follows a pointer to the steps for a joining member, or their title. They stop it and move its data away first.
+JOINING_STEPS = re.compile(r" anew, as Enter on its row|[^.]*Keep the unit or manifest")
 DOWN = re.compile(rf"({NAMES}) (?:is|are|has been|have been) down\b")
 MISSING = re.compile(rf"({NAMES}) (?:(?:is|are|has been|have been) down|ha(?:s|ve) not answered)|wait for ({NAMES})")
 FATAL_LINE = re.compile(r'\b(m\d+) logged: "')
@@ -162,7 +166,7 @@ def advice_to_start(text: str) -> list[tuple[str, frozenset[int]]]:
     advice = []
     for match in START.finditer(text):
         before = text[: match.start()]
-        if REPAIR.search(before) or WARNING.search(lead_in(match)):
+        if REPAIR.search(before) or WARNING.search(lead_in(match)) or JOINING_STEPS.match(text, match.end()):
             continue
         target = match[1]
         if target.lower() in ("it", "them"):
