@@ -48,13 +48,14 @@ import Testing
         }
 
         /// The log begins after the first `purged` commands, and the database has the first `applied`.
-        func member(purged: Int, applied: Int) throws -> StoppedMember {
+        func member(_ engine: MemberDirectory.Engine = .quarterdeck, purged: Int, applied: Int) throws -> StoppedMember
+        {
             var commands = work.commands
             for place in commands.indices {
                 let user = strangers.contains(place) ? "stranger" : UserName.root
                 commands[place].origin = .user(Caller(user: user, revision: 100))
             }
-            return try StoppedMember(.quarterdeck, commands, logStart: purged + 1, unapplied: count - applied)
+            return try StoppedMember(engine, commands, logStart: purged + 1, unapplied: count - applied)
         }
     }
 
@@ -84,6 +85,37 @@ import Testing
             script.fill()
         }
         #expect(try leasedKeys(of: script.member(purged: purged, applied: script.count)) == [])
+    }
+
+    /// A server that starts on a torn commit leaves a sound tree without the last writes.
+    @Test(arguments: [MemberDirectory.Engine.etcd, .quarterdeck])
+    func aLostWriteBetweenTwoRevocationsComesBack(engine: MemberDirectory.Engine) throws {
+        func member(hasWrite: Bool) throws -> StoppedMember {
+            var script = Script()
+            let purged = script.count
+            script.fill()
+            script.revoke(asRoot: false)
+            if hasWrite { script.put(leased: 2) } else { script.revoke(asRoot: false) }
+            script.revoke(asRoot: false)
+            return try script.member(engine, purged: purged, applied: script.count)
+        }
+        let (torn, shorter) = (try member(hasWrite: true), try member(hasWrite: false))
+        try torn.write(shorter.read(shorter.database), to: torn.database)
+        #expect(try leasedKeys(of: torn) == [[1], [2]])
+    }
+
+    @Test func aKeyWithoutItsLeaseIsNotComplete() throws {
+        var script = Script()
+        let purged = script.count
+        script.fill()
+        let member = try script.member(.etcd, purged: purged, applied: script.count)
+        // The key's value, and its lease.
+        try member.edit(member.database) { bytes in
+            let fields = try #require(Data(bytes).range(of: Data([0x2a, 1, 1, 0x30, UInt8(Script.lease)])))
+            bytes[fields.upperBound - 1] += 1
+        }
+        let result = try member.rescue()
+        #expect(!result.report.notice.isComplete && result.doubtful.contains([1]))
     }
 
     @Test func aLeaseFromBeforeTheLogKeepsItsKeysAfterARefusedGrant() throws {

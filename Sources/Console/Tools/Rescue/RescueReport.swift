@@ -44,6 +44,7 @@ package struct RescueReport: Sendable {
         judgeFiles(directory, plan)
         judgeStart(plan, replay)
         try judgeNames(replay)
+        judgeLeases(replay)
         try judgeContradictions(plan, trial)
         try judgeReplay(plan, replay)
         let firstOpen: Revision? = try judgeOpenCases(plan, trial)
@@ -165,6 +166,16 @@ package struct RescueReport: Sendable {
                 + "older key may be outdated or deleted.")
         notice.doubts.insert(.first...last)
         notice.doubts.keys.formUnion(try orphans.map(tables.key))
+    }
+
+    /// A lease ends together with its keys. If only its end was stored, any write of that commit may be lost.
+    private mutating func judgeLeases(_ replay: Replay) {
+        guard replay.start.isExact, replay.lostEntries.isEmpty else { return }
+        var count: Int64 = 0
+        replay.store.forEachLeasedKey { _, lease in count += replay.hasLease(lease) ? 0 : 1 }
+        guard count > 0 else { return }
+        problem("The database has \(Format.plural(count, "key")) whose lease is gone, so other writes may be lost.")
+        notice.doubts.insert(.first ... .limit)
     }
 
     private mutating func judgeContradictions(_ plan: RescuePlan, _ trial: Trial) throws {

@@ -38,8 +38,8 @@ struct LogSurvey {
     private(set) var compactions: [(index: LogIndex, revision: Revision)] = []
     private var ruleChanges: [LogIndex] = []
     private var leaseEvents: [LeaseEvent] = []
-    /// The events before which their lease may or may not have existed.
-    private var eventsOfUnknownLeases: [LogIndex] = []
+    /// The entries after which a lease may or may not have existed. Each span ends at that lease's next event.
+    private var spansOfUnknownLeases: [Range<LogIndex>] = []
 
     /// Bounds the time and the memory. Older entries are not compared with the database.
     private static let maxEntries = 200_000
@@ -93,18 +93,20 @@ struct LogSurvey {
         impliedPositions = anchors.filter { $0.followingPuts > 0 }.map {
             Record.Position(revision: $0.revision, sub: scan[$0.id].position.sub &+ UInt32($0.followingPuts))
         }
-        eventsOfUnknownLeases = findEventsOfUnknownLeases(scan)
+        spansOfUnknownLeases = findSpansOfUnknownLeases(scan).sorted { $0.lowerBound < $1.lowerBound }
     }
 
-    private func findEventsOfUnknownLeases(_ scan: DatabaseScan) -> [LogIndex] {
+    private func findSpansOfUnknownLeases(_ scan: DatabaseScan) -> [Range<LogIndex>] {
         var latest: [LeaseID: LeaseEvent] = [:]
-        return leaseEvents.filter { event in
-            if let previous = latest.updateValue(event, forKey: event.lease) { return previous.mayBeDenied }
+        return leaseEvents.compactMap { event in
+            if let previous = latest.updateValue(event, forKey: event.lease) {
+                return previous.mayBeDenied ? previous.index..<event.index : nil
+            }
             // An earlier record names the lease. Either it has ended before the survey, or this grant has failed.
-            guard event.isGrant, let firstUse = scan.leases[event.lease] else { return false }
+            guard event.isGrant, let firstUse = scan.leases[event.lease] else { return nil }
             let earlier = anchors[..<anchors.partitioningIndex { $0.index >= event.index }]
-            return earlier.last.map { firstUse <= $0.revision } ?? false
-        }.map(\.index)
+            return earlier.last.map { firstUse <= $0.revision } == true ? start..<event.index : nil
+        }
     }
 
     /// A put that failed can equal an older record. So an anchor counts only if a neighbour agrees with it.
@@ -120,9 +122,17 @@ struct LogSurvey {
     /// From here to `index`, users, roles and alarms have not changed.
     func lastRuleChange(through index: LogIndex) -> LogIndex { ruleChanges.last { $0 <= index } ?? start }
 
-    /// The small tables of a commit at `index` can be taken back as far as this entry.
-    func earliestRewind(from index: LogIndex) -> LogIndex {
-        max(lastRuleChange(through: index), eventsOfUnknownLeases.last { $0 <= index } ?? start)
+    /// The anchors to which the small tables of a commit at `index` can be taken back.
+    func rewindTargets(from index: LogIndex) -> [Anchor] {
+        var spans: ArraySlice<Range<LogIndex>> = spansOfUnknownLeases.filter { $0.upperBound <= index }[...]
+        var earliest: LogIndex = lastRuleChange(through: index)
+        return anchors.filter { anchor in
+            while let span = spans.first, span.lowerBound <= anchor.index {
+                earliest = max(earliest, span.upperBound)
+                spans.removeFirst()
+            }
+            return anchor.index >= earliest
+        }
     }
 
     /// Whether a lease existed after this entry, for the leases that the log grants or revokes. A lease that was never

@@ -92,8 +92,10 @@ final class RescuePlan {
     private func rewound(pastCompaction: Bool) -> StartingPoint? {
         for var commit in commits where isContinued(commit) {
             let compaction = survey.compactions.last { $0.index <= commit.applied.index && !pastCompaction }
-            let earliest = max(survey.earliestRewind(from: commit.applied.index), compaction?.index ?? .zero)
-            guard let anchor = firstAnchor(of: commit, from: earliest) else { continue }
+            let targets: [LogSurvey.Anchor] = survey.rewindTargets(from: commit.applied.index)
+            guard let anchor = firstAnchor(of: commit, among: targets, from: compaction?.index ?? .zero) else {
+                continue
+            }
             commit.loadTables(from: scan, survey)
             guard commit.isWhole(through: anchor.revision), isCredible(commit), commit.contains(anchor.id) else {
                 continue
@@ -119,11 +121,13 @@ final class RescuePlan {
 
     /// A tree that lacks the first record after its compaction is the wrong one, however well-formed it is.
     private func isCredible(_ commit: Commit) -> Bool {
-        firstAnchor(of: commit, from: .zero).map { commit.contains($0.id) } ?? true
+        firstAnchor(of: commit, among: survey.anchors, from: .zero).map { commit.contains($0.id) } ?? true
     }
 
-    private func firstAnchor(of commit: Commit, from index: LogIndex) -> LogSurvey.Anchor? {
-        survey.anchors.first {
+    private func firstAnchor(of commit: Commit, among anchors: [LogSurvey.Anchor], from index: LogIndex) -> LogSurvey
+        .Anchor?
+    {
+        anchors.first {
             $0.revision >= commit.compacted && $0.index >= index && $0.index <= commit.applied.index
         }
     }
