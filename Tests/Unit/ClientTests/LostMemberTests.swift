@@ -227,7 +227,7 @@ private func renewal(_ id: Int64, ttl: Int64) -> PBLeaseKeepAliveResponse {
                 server.onWatch = { connection, stream, request, _ in
                     starts.withLockedValue { $0.append(request.startRevision) }
                     let isBad = members.isBad(connection)
-                    connection.send(stream, watchCreated(10))
+                    connection.send(stream, watchCreated(isBad ? 10 : 12))
                     connection.send(stream, watchEvents([putEvent("a", isBad ? 11 : 12)], at: 12))
                 }
                 server.unary[.put] = { connection, _, _, _ in connection.isDeaf = true }
@@ -248,7 +248,7 @@ private func renewal(_ id: Int64, ttl: Int64) -> PBLeaseKeepAliveResponse {
         try await TwoMembers.run({ server, members in
             server.onWatch = { connection, stream, request, _ in
                 starts.withLockedValue { $0.append(request.startRevision) }
-                connection.send(stream, watchCreated(10))
+                connection.send(stream, watchCreated(members.isBad(connection) ? 10 : 13))
                 guard members.isBad(connection) else { return connection.send(stream, watchEvents([putEvent("a", 12), putEvent("a", 13)], at: 13)) }
                 connection.send(stream, watchEvents([putEvent("a", 11)], at: 11))
                 connection.finish(stream, .noLeader)

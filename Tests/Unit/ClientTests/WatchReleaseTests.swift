@@ -193,7 +193,7 @@ import Testing
         // However long an answer in pieces is, what waits for its next piece is one revision.
         try await run({ server in
             server.onWatch = { connection, stream, _, _ in
-                connection.send(stream, watchCreated(1))
+                connection.send(stream, watchCreated(9))
                 connection.send(stream, watchEvents([putEvent("a", 7), putEvent("b", 8)], at: 9, fragment: true))
                 connection.send(stream, watchEvents([putEvent("c", 8), putEvent("d", 9)], at: 9, fragment: true))
             }

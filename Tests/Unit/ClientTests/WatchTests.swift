@@ -90,7 +90,7 @@ import Testing
         try await run({ server in
             server.onWatch = { connection, stream, request, number in
                 starts.withLockedValue { $0.append(request.startRevision) }
-                connection.send(stream, watchCreated(1))
+                connection.send(stream, watchCreated(8))
                 connection.send(stream, watchEvents([putEvent("a", 7), putEvent("b", 7)], at: 8, fragment: true))
                 if number == 1 { return connection.close() }
                 connection.send(stream, watchEvents([putEvent("c", 7)], at: 8, fragment: true))
