@@ -124,9 +124,9 @@ final class RescuePlan {
         firstAnchor(of: commit, among: survey.anchors, from: .zero).map { commit.contains($0.id) } ?? true
     }
 
-    private func firstAnchor(of commit: Commit, among anchors: [LogSurvey.Anchor], from index: LogIndex) -> LogSurvey
-        .Anchor?
-    {
+    private func firstAnchor(
+        of commit: Commit, among anchors: [LogSurvey.Anchor], from index: LogIndex
+    ) -> LogSurvey.Anchor? {
         anchors.first {
             $0.revision >= commit.compacted && $0.index >= index && $0.index <= commit.applied.index
         }
