@@ -131,7 +131,7 @@ final class EndpointPool {
         self.metrics = metrics
         self.configuration = configuration
         self.dialer = dialer
-        setLearned([])
+        setMembers(configuration.endpoints)
     }
 
     private func slot(_ endpoint: Endpoint, isPinned: Bool = true) -> Int {
@@ -147,14 +147,20 @@ final class EndpointPool {
     private var members: [Int] = []
     var memberCount: Int { members.count }
 
-    /// Unpinned calls may also use these endpoints, after the configured ones. Open calls stay where they are.
-    func setLearned(_ endpoints: [Endpoint]) {
+    /// Sets the endpoints of unpinned calls. Open calls stay where they are, unless that is one of `strangers`.
+    func setMembers(_ endpoints: [Endpoint], strangers: [Endpoint] = [], onLeave: () -> Void = {}) {
+        let before: [Int] = members
         var wanted: [Int] = []
-        for endpoint in configuration.endpoints + endpoints {
+        for endpoint in endpoints {
             let index = slot(endpoint, isPinned: false)
             if !wanted.contains(index) { wanted.append(index) }
         }
         members = members.filter(wanted.contains) + wanted.filter { !members.contains($0) }
+        for index in before where strangers.contains(slots[index].endpoint) {
+            guard case .ready(let connection) = slots[index].link else { continue }
+            if index == before.first { onLeave() }
+            connection.close("it leads to another cluster")
+        }
         guard !waiters.isEmpty else { return }
         for waiter in exchange(&waiters, with: []) where waiter.answer != nil {
             (waiter.failed, waiter.reasons) = ([], [])

@@ -68,6 +68,8 @@ public struct MemberStatus: Hashable, Sendable {
     public var downgradeTarget: String
     /// Time from sending the call to its answer.
     public var latency: TimeSpan
+
+    package var isLeader: Bool { leader == header.memberID }
 }
 
 /// A member is in trouble. While there is one, the cluster refuses some or all writes.

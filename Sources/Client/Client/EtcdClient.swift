@@ -16,7 +16,8 @@ public final class EtcdClient: Sendable {
     /// What the client was made with, and the user of the last `logIn`. Changes to a copy do not reach it.
     public var configuration: ClientConfiguration { settings.withLock { $0 } }
     let settings: Mutex<ClientConfiguration>
-    let learnedEndpoints = Mutex<[Endpoint]>([])
+    /// nil: the configured ones.
+    let learnedEndpoints = Mutex<[Endpoint]?>(nil)
 
     /// Reads the TLS files, if any; connects to nothing yet. Throws `EtcdError.configuration`.
     public init(configuration: ClientConfiguration, eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton) throws(EtcdError) {

@@ -243,6 +243,26 @@ private func renewal(_ id: Int64, ttl: Int64) -> PBLeaseKeepAliveResponse {
         #expect(starts.withLockedValue { $0 } == [0, 12])
     }
 
+    @Test(arguments: [false, true]) func aWatchLeavesOnlyAStranger(isOnStranger: Bool) async throws {
+        let leaves = NIOLockedValueBox(0)
+        try await TwoMembers.run { server, members in
+            server.onWatch = { connection, stream, _, _ in
+                connection.send(stream, watchCreated(10))
+                if !members.isBad(connection) { connection.send(stream, watchEvents([putEvent("a", 11)], at: 11)) }
+            }
+        } _: { client, members in
+            let watch = client.watch(prefix: "a")
+            _ = try await watch.started()
+            let (stranger, home) = isOnStranger ? (members.bad, members.good) : (members.good, members.bad)
+            try await home.perform { $0.serveRange(as: "home") }
+            client.setLearnedEndpoints([], strangers: [stranger.endpoint]) { leaves.withLockedValue { $0 += 1 } }
+            #expect(try await client.get("who")?.valueText == "home")
+            #expect(client.learnedConfiguration.endpoints == [home.endpoint])
+            if isOnStranger { #expect(try await watch.first { _ in true }?.events.count == 1) }
+        }
+        #expect(leaves.withLockedValue { $0 } == (isOnStranger ? 1 : 0))
+    }
+
     @Test func aWatchLeavesAMemberThatLosesItsLeaderAndMissesNothing() async throws {
         let starts = NIOLockedValueBox<[Int64]>([])
         try await TwoMembers.run({ server, members in

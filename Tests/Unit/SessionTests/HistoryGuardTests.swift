@@ -68,6 +68,14 @@ import QuarterdeckWire
         }
     }
 
+    @Test func keysOfAStrangerAreReadAgain() async throws {
+        try await withGuard(revision: 50) { history in
+            history.leftStranger()
+            await #expect(throws: (any Error).self) { try await history.require(0) }
+            try await history.require(1)
+        }
+    }
+
     /// A heartbeat has written the same value at the same revision in both histories.
     @Test func aWitnessComparesMoreThanTheLastChange() async throws {
         let server = ScriptedServer()

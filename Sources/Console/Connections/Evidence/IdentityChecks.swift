@@ -42,6 +42,11 @@ struct IdentityChecks: Sendable {
         strangers.isEmpty ? nil : ClusterMismatch([home] + EndpointIdentity.clusters(among: strangers))
     }
 
+    /// The endpoints that lead only to other clusters. nil: there is no `mismatch`.
+    var strangeEndpoints: [Endpoint]? {
+        strangers.isEmpty ? nil : strangers.map(\.endpoint).filter { !home.map(\.endpoint).contains($0) }
+    }
+
     mutating func assume(_ first: EndpointIdentity) { clusterID = first.clusterID }
 
     /// Keeps the cluster of the last round while one of its members responds. Otherwise takes the largest.
@@ -50,10 +55,15 @@ struct IdentityChecks: Sendable {
     /// another cluster at one of them counts only if a member has responded at its own advertised address.
     /// - Parameter isFinal: false while another cluster may be waiting for the login.
     mutating func choose(given: [EndpointIdentity], advertised: [EndpointIdentity], isFinal: Bool) {
-        func rank(_ group: [EndpointIdentity]) -> (Int, Int, Int, UInt64) {
+        let (given, advertised) = (given.map(keepingLeader), advertised.map(keepingLeader))
+        func rank(_ group: [EndpointIdentity]) -> (Int, Int, Int, Int, UInt64) {
             let isKnown = isChosen && group[0].clusterID == clusterID
+            // Two clusters may have one ID.
+            let isHome: Bool = isKnown && group.contains { home.contains(where: $0.isSameServer) }
             let listed = group.compactMap(\.members?.count).max() ?? 0
-            return (isKnown ? 1 : 0, Set(group.map(\.memberID)).count, listed, group[0].clusterID.rawValue)
+            return (
+                isKnown ? 1 : 0, isHome ? 1 : 0, Set(group.map(\.memberID)).count, listed, group[0].clusterID.rawValue
+            )
         }
         // If no given endpoint responds now, the members that were found earlier still know their cluster.
         let clusters = EndpointIdentity.clusters(among: given.isEmpty ? advertised.filter { !isForeign($0) } : given)
@@ -65,6 +75,16 @@ struct IdentityChecks: Sendable {
         home = best + advertised.filter { !foreign.contains($0) && !best.contains($0) }
         outsiders = others + foreign
         strangers = !given.isEmpty && home.contains { $0.members != nil && $0.isAdvertised } ? outsiders : others
+    }
+
+    /// Two clusters with one ID differ in their leaders. They do not become one when one of them loses its quorum.
+    private func keepingLeader(_ identity: EndpointIdentity) -> EndpointIdentity {
+        guard identity.leader == .none, outsiders.contains(where: { $0.clusterID == clusterID }) else {
+            return identity
+        }
+        var kept: EndpointIdentity = identity
+        kept.leader = (home + outsiders).first(where: identity.isSameServer)?.leader ?? .none
+        return kept
     }
 
     func check(_ members: [ProbedMember], _ directory: Directory, checksStrays: Bool, into checks: inout RoundChecks) {
@@ -117,5 +137,11 @@ struct IdentityChecks: Sendable {
         guard strays.count > uncovered else { return checks.add(.endpoints, .unchecked, [], silence) }
         let text = "\(silence) (\(reason)), and the cluster has only \(members.names)"
         checks.suspect(.endpoints, [], text, milliseconds: 1_000)
+    }
+}
+
+extension EndpointIdentity {
+    fileprivate func isSameServer(as other: EndpointIdentity) -> Bool {
+        (endpoint, clusterID, memberID) == (other.endpoint, other.clusterID, other.memberID)
     }
 }

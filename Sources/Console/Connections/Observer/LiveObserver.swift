@@ -113,6 +113,13 @@ package final class LiveObserver: Sendable {
         await latch { $0.hasResponses(to: probes, after: mark) }.wait()
     }
 
+    /// Returns when a new round has found the cluster at each endpoint, and its result was published.
+    package func identify() async {
+        let mark: Int = read(\.mark)
+        send(.refresh)
+        await latch { $0.hasIdentified(after: mark) }.wait()
+    }
+
     /// If it returns early, the inspection continues for other callers.
     /// - Parameters:
     ///   - timeout: returns what is known after this time.

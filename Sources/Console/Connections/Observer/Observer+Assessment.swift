@@ -115,7 +115,7 @@ extension Observer {
         for probed in statuses where assessment.wantsProbes {
             guard let status = probed.status, !status.isLearner, status.leader != .none else { continue }
             var probes: [Probe] = [.status(probed.endpoint)]
-            if status.leader == status.header.memberID { probes.append(.timedCommit(probed.endpoint)) }
+            if status.isLeader { probes.append(.timedCommit(probed.endpoint)) }
             for probe in probes { schedule.send(probe, every: Self.intervalMilliseconds) }
         }
     }

@@ -18,6 +18,7 @@ extension Observer {
         fileprivate var notListening: Set<MemberID> = []
         /// The endpoints that respond to `Probe.liveness`, and not to Status.
         fileprivate var blocked: Set<Endpoint> = []
+        fileprivate var disputes = Disputes()
         /// Lists that were requested up to this mark are older than the user's change of the members.
         fileprivate var listMark = 0
         /// The result of the last round's linearizable reads.
@@ -31,10 +32,13 @@ extension Observer {
     mutating func takeStatus(_ outcome: Outcome<MemberStatus>, from endpoint: Endpoint) {
         let header = outcome.value?.header
         let isForeign = header.map { contact.identity.isForeign($0, at: endpoint) || isTwin($0, at: endpoint) } ?? false
-        if let status = outcome.value, status.leader == status.header.memberID, mismatch == nil,
-            !isForeign || directory.given.contains(endpoint)
-        {
-            output.leader = (status, endpoint)
+        if let status = outcome.value, status.isLeader {
+            let mayDispute: Bool = options.polling.isContinuous && !isForeign
+            if mayDispute, contact.disputes.begin(with: status, at: endpoint, in: directory, now: now) {
+                restartRound()
+            }
+            let maySucceed: Bool = mismatch == nil && directory.given.contains(endpoint)
+            if !isForeign || maySucceed { output.leader = (status, endpoint) }
         }
         if outcome.silence?.cause != .unknown { contact.blocked.remove(endpoint) }
         directory.setStatus(outcome, at: endpoint, isForeign: isForeign, sentAt: schedule.sentAt(.status(endpoint)))
@@ -56,7 +60,7 @@ extension Observer {
 
     /// Reports an endpoint's status to the knowledge: for the member that responds there, and for those that should.
     private mutating func reportEndpoint(at endpoint: Endpoint) {
-        guard let probed = directory[endpoint] else { return }
+        guard let probed = directory[endpoint], !contact.disputes.contains(endpoint) else { return }
         if let id = probed.member, directory.lastEndpoints[id] == endpoint {
             contact.notListening.remove(id)
             knowledge.change(id) { $0.endpoint = endpoint.shown }
@@ -173,7 +177,8 @@ extension Observer {
         // The first list is shown at once. The round decides later, when all endpoints have responded.
         if contact.identity.clusterID == nil { contact.identity.assume(found) }
         guard !contact.identity.isForeign(found) else { return }
-        if !directory.isListed || found.leader == found.memberID { setListed(list) }
+        let isTrusted: Bool = contact.identity.isChosen && !contact.disputes.contains(endpoint)
+        if !directory.isListed || isTrusted && found.leader == found.memberID { setListed(list) }
     }
 
     mutating func takeChangedMembers(_ list: MemberList) {
@@ -222,7 +227,11 @@ extension Observer {
 
     /// Chooses the cluster that the endpoints lead to, and takes the list of its leader.
     mutating func chooseCluster() {
-        let statuses = directory.statuses
+        let disputed: Set<Endpoint> = contact.disputes.endpoints
+        let witnesses: [EndpointStatus] = contact.identity.isChosen ? directory.statuses : []
+        contact.disputes.settle(among: witnesses.compactMap(\.identity), now: now)
+        if !contact.disputes.endpoints.isEmpty { rounds.isWanted = true }
+        let statuses = directory.statuses.filter { !contact.disputes.contains($0.endpoint) }
         let (given, advertised) = (statuses.filter(isGiven), statuses.filter { !isGiven($0) })
         // The leaders and lists behind a balancer soon grow old. Only another cluster's ID still counts then.
         let balanced = given.compactMap(\.identity).flatMap { known -> [EndpointIdentity] in
@@ -239,15 +248,18 @@ extension Observer {
         let misjudged: [EndpointStatus] = statuses.filter {
             $0.identity.map(contact.identity.isForeign) == !$0.isForeign
         }
+        let hasCountedStranger: Bool = misjudged.contains {
+            // A follower may only be new, and missing from the list of one that lags.
+            !$0.isForeign && !disputed.contains($0.endpoint) && (!before.isChosen || $0.status?.isLeader == true)
+        }
+        for probed in misjudged { directory.change([probed.endpoint]) { $0.isForeign.toggle() } }
         if let reason = chosen.difference(from: ClusterFingerprint(cluster: before.clusterID)) {
             forgetCluster(before.isChosen ? reason : nil)
-        } else if !before.isChosen, misjudged.contains(where: { !$0.isForeign }) {
-            // Until the first choice, another cluster's response has counted for the member with the same ID.
+        } else if hasCountedStranger {
             forgetCluster(nil)
         }
-        for probed in misjudged {
-            directory.change([probed.endpoint]) { $0.isForeign.toggle() }
-            reportEndpoint(at: probed.endpoint)
+        for endpoint in statuses.map(\.endpoint) where disputed.union(misjudged.map(\.endpoint)).contains(endpoint) {
+            reportEndpoint(at: endpoint)
         }
         if let list = contact.identity.members { setListed(list) }
     }
@@ -287,7 +299,9 @@ extension Observer {
 
     /// A cluster that goes back in time as a whole, as after a restore, is healthy. That is an event.
     mutating func noticeRestore(_ checks: ClusterChecks) {
-        guard let revision = directory.conclusive.compactMap({ $0.read?.value??.revision }).max() else { return }
+        let own: [EndpointStatus] = directory.conclusive.filter { !$0.isForeign }
+        guard contact.disputes.endpoints.isEmpty, let revision = own.compactMap({ $0.read?.value??.revision }).max()
+        else { return }
         // One member with old data is a problem of its own.
         guard let before = exchange(&contact.readRevision, with: revision),
             let reason = ClusterFingerprint(revision: revision).difference(from: ClusterFingerprint(revision: before)),

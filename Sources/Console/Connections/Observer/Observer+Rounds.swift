@@ -33,6 +33,8 @@ extension Observer {
         /// Something has changed since the last round began.
         var isWanted = false
         fileprivate(set) var inspection: Inspection?
+        /// The mark of the last round that has identified all its endpoints.
+        fileprivate(set) var identifiedMark: Int = -1
         fileprivate var last: (start: Moment, end: Moment)?
         /// In the last round every member responded, and every check was decided without a failure.
         fileprivate var isCalm = false
@@ -197,6 +199,7 @@ extension Observer {
             chooseCluster()
             return rounds.current.map { gather($0) } ?? false
         }
+        rounds.identifiedMark = round.mark
         // A continuous observer reads this at its own interval.
         let backup = rounds.wantsVerdict ? contact.identity.clusterID.map { [Probe.backup($0)] } : nil
         guard schedule.require(backup ?? [], after: round.mark), isServed else { return false }

@@ -68,7 +68,10 @@ package struct Observer: Sendable {
         package var lost: [MemberID] = []
         /// The endpoints at which the voters of this cluster have responded to their last probe.
         package var verified: [Endpoint] = []
-        /// A leader's Status response, also if it is of another cluster. nil while the endpoints lead to two.
+        /// The endpoints that lead only to other clusters. nil: all lead to one cluster, as far as is known.
+        package var strangers: [Endpoint]?
+        package var clusterID: ClusterID?
+        /// A leader's Status response, also if it is of another cluster that may have replaced this one.
         package var leader: (status: MemberStatus, endpoint: Endpoint)?
     }
 
@@ -164,7 +167,8 @@ package struct Observer: Sendable {
         }
         (output.probes, output.deadline) = schedule.take()
         deadline = output.deadline
-        if mismatch == nil { output.verified = directory.verified }
+        (output.strangers, output.clusterID) = (contact.identity.strangeEndpoints, contact.identity.clusterID)
+        if output.strangers == nil { output.verified = directory.verified }
         return exchange(&output, with: Output())
     }
 
@@ -188,6 +192,9 @@ package struct Observer: Sendable {
     package func hasResponses(to probes: [Probe], after mark: Int) -> Bool {
         probes.allSatisfy { schedule.hasEnded($0, after: mark) }
     }
+
+    /// Whether `mismatch` rests on probes after this mark.
+    package func hasIdentified(after mark: Int) -> Bool { rounds.identifiedMark >= mark }
 
     /// The endpoint at which the member has responded last, or else its first address.
     package func endpoint(of member: MemberID) -> Endpoint? { directory.endpoint(of: member) }

@@ -44,8 +44,7 @@ final class KeptKeys: KeySource, SessionPart {
     }
 
     private var knownOldest: Revision? {
-        let (cluster, number) = (monitor.cluster, history.number)
-        let polled = (cluster.historyNumber ?? 0) == number ? cluster.compactRevision : nil
+        let polled: Revision? = monitor.compactRevision(in: history.number)
         return [polled, withState { $0.oldest }].compactMap(\.self).max().map { max(1, $0) }
     }
 

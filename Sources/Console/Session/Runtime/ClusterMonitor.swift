@@ -20,6 +20,8 @@ final class ClusterMonitor: Sendable {
         var isSlowed = false
         var pace = (mode: ClusterTime.Mode.normal, slowdown: ClusterTime.Slowdown.messages)
         var historyNumber: Int?
+        /// The `HistoryGuard.number` of which the observer knows. Its own number also counts what its rounds find.
+        var guardNumber: Int = 0
     }
 
     let observer: LiveObserver
@@ -47,6 +49,7 @@ final class ClusterMonitor: Sendable {
         let wantsFrames = options.polling == .console && options.audience == .screen
         feed = ObserverFeed(client: client, observer: observer, mailbox: mailbox, wantsFrames: wantsFrames, in: tasks)
         observer.listen({ [weak self] in self?.post($0) }, onLost: { [weak self] in self?.lose($0, at: Clock.now()) })
+        history?.consult(observer)
         mailbox.subscribe { [weak self] in self?.receive($0) }
         mailbox.tap("monitor") { [weak self] in self?.receive($0) }
     }
@@ -69,7 +72,9 @@ final class ClusterMonitor: Sendable {
             observer.send(.report(.process(event)))
             guard event.process != .running, event.process != .starting else { return }
             lose(event.node, at: event.at)
-        case .newHistory(let reason, _): observer.send(.newHistory(reason: reason))
+        case .newHistory(let reason, _):
+            observer.send(.newHistory(reason: reason))
+            state.withLock { $0.guardNumber += 1 }
         case .memberLost, .loggedIn: break
         }
     }
@@ -134,13 +139,16 @@ final class ClusterMonitor: Sendable {
     // MARK: From the observer
 
     private func post(_ output: Observer.Output) {
-        client.setLearnedEndpoints(output.verified)
+        client.setLearnedEndpoints(output.verified, strangers: output.strangers ?? []) { [history] in
+            history?.leftStranger()
+        }
         if case let events = output.logged.compactMap(\.event), !events.isEmpty { mailbox.post(.raft(events)) }
         if case let remarks = output.logged.compactMap(\.remark), !remarks.isEmpty { mailbox.post(.remarks(remarks)) }
         if !output.events.isEmpty { mailbox.post(.events(output.events)) }
         if !output.samples.isEmpty { mailbox.post(.metrics(output.samples)) }
         if !output.reads.isEmpty { mailbox.post(.timings(output.reads)) }
         if let (status, endpoint) = output.leader { history?.polled(status, at: endpoint) }
+        history?.setStrangers(output.strangers, beside: output.clusterID)
         guard var cluster = output.state else { return }
         cluster.user = client.configuration.user
         mailbox.post(.cluster(cluster))
@@ -181,6 +189,11 @@ final class ClusterMonitor: Sendable {
     var cluster: ClusterState { observer.read(\.cluster) }
     /// nil: the endpoints lead to one cluster, as far as is known.
     var mismatch: ClusterMismatch? { observer.read(\.mismatch) }
+
+    /// nil: it is not known for the history with this `HistoryGuard.number`.
+    func compactRevision(in number: Int) -> Revision? {
+        state.withLock { $0.guardNumber } == number ? cluster.compactRevision : nil
+    }
 
     func name(of member: MemberID) -> String { memberNames()[member] ?? Format.hex(member) }
     func memberNames() -> [MemberID: String] {

@@ -10,14 +10,20 @@ import Synchronization
 /// publishes `SessionNews.newHistory`.
 ///
 /// Polls, watches and lost connections raise a suspicion. A linearizable read decides, because a member may merely lag.
+/// Polls go to every endpoint, so their evidence counts only if the observer finds no second cluster.
 final class HistoryGuard: Sendable {
     private struct State {
         /// Counts the changes. Evidence from an earlier history is ignored.
         var number = 0
-        /// The highest values that any response has shown.
-        var known = ClusterFingerprint()
-        /// The same for polls alone. A watch may be ahead of a poll.
+        /// The highest values that watches and writes have shown.
+        var seen = ClusterFingerprint()
+        /// The same for polls. A watch may be ahead of a poll.
         var polled = ClusterFingerprint()
+        var strangers: [Endpoint]?
+        /// How often the polls were forgotten.
+        var forgettings: Int = 0
+        /// Calls have gone to a cluster that the observer has not chosen.
+        var isMixed: Bool = false
         var leader: (endpoint: Endpoint, position: ClusterFingerprint)?
         /// All polls since then were behind `polled`.
         var behindSince: Duration?
@@ -26,6 +32,7 @@ final class HistoryGuard: Sendable {
         /// A check clears only the suspicions from before its start.
         var suspicions = (raised: 0, cleared: 0)
         var isChecking = false
+        var observer: LiveObserver?
 
         var isInDoubt: Bool { suspicions.raised > suspicions.cleared }
     }
@@ -45,24 +52,45 @@ final class HistoryGuard: Sendable {
 
     var number: Int { state.withLock { $0.number } }
 
+    func consult(_ observer: LiveObserver) { state.withLock { $0.observer = observer } }
+
     // MARK: Evidence
 
     /// Takes a leader's Status response, and starts a check if one is due.
     func polled(_ status: MemberStatus, at endpoint: Endpoint) {
         let position = ClusterFingerprint(status.header, index: status.raftIndex.rawValue)
-        let isDue = state.withLock { state in
+        state.withLock { state in
             state.leader = (endpoint, position)
             if position.difference(from: state.polled) == nil {
                 state.behindSince = nil
                 state.polled.raise(to: position)
-                state.known.raise(to: position)
             } else {
                 state.behindSince = state.behindSince ?? Clock.uptime
                 state.suspicions.raised += 1
             }
-            return state.isInDoubt && !exchange(&state.isChecking, with: true)
         }
-        guard isDue else { return }
+        checkIfDue()
+    }
+
+    /// Takes `Observer.Output.strangers`. The polls so far may have reached a new one.
+    func setStrangers(_ strangers: [Endpoint]?, beside cluster: ClusterID?) {
+        state.withLock { state in
+            guard exchange(&state.strangers, with: strangers) != strangers, strangers != nil else { return }
+            (state.polled, state.leader, state.behindSince) = (ClusterFingerprint(), nil, nil)
+            state.forgettings += 1
+            // The stranger may yet replace this cluster.
+            state.seen.cluster = state.seen.cluster ?? cluster
+        }
+    }
+
+    /// The client has moved from another cluster to the chosen one.
+    func leftStranger() {
+        state.withLock { ($0.isMixed, $0.suspicions.raised) = (true, $0.suspicions.raised + 1) }
+        checkIfDue()
+    }
+
+    private func checkIfDue() {
+        guard state.withLock({ $0.isInDoubt && !exchange(&$0.isChecking, with: true) }) else { return }
         tasks.add { [self] in
             // The observer reports reads that fail. The suspicion stays: it stops writes, and the next poll retries.
             _ = try? await verify()
@@ -75,9 +103,9 @@ final class HistoryGuard: Sendable {
     /// Takes the header of a watch response or of a write.
     func saw(_ header: ResponseHeader, witness: HistoryWitness? = nil, in number: Int) {
         state.withLock { state in
-            guard state.number == number, header.clusterID == state.known.cluster ?? header.clusterID else { return }
+            guard state.number == number, header.clusterID == state.seen.cluster ?? header.clusterID else { return }
             // The term may be that of a candidate that never wins.
-            state.known.raise(to: ClusterFingerprint(cluster: header.clusterID, revision: header.revision))
+            state.seen.raise(to: ClusterFingerprint(cluster: header.clusterID, revision: header.revision))
             guard let witness else { return }
             let isNewer = witness.newestChange >= state.witness?.newestChange ?? 0
             if isNewer || witness.range == state.witness?.range { state.witness = witness }
@@ -86,7 +114,7 @@ final class HistoryGuard: Sendable {
 
     /// Whether a member with this header lags, or has another history.
     func isSuspicious(_ header: ResponseHeader) -> Bool {
-        state.withLock { ClusterFingerprint(header).difference(from: $0.known) != nil }
+        state.withLock { $0.isMixed || ![$0.seen, $0.polled].allSatisfy(ClusterFingerprint(header).isSameCluster) }
     }
 
     // MARK: Decisions
@@ -110,7 +138,7 @@ final class HistoryGuard: Sendable {
         var revision: Revision?
         do {
             position = try await readPosition()
-            (revision, reason) = (position.revision, position.difference(from: before.known))
+            (revision, reason) = (position.revision, position.difference(from: before.seen))
             if reason == nil, before.isInDoubt, let found = try await before.witness?.contradiction(in: client) {
                 // The first read may still have reached the old cluster.
                 (position, reason) = (ClusterFingerprint(found), ClusterFingerprint.replaced)
@@ -120,13 +148,26 @@ final class HistoryGuard: Sendable {
             let hasLasted = before.behindSince.map { Clock.uptime - $0 >= Self.deposedLeaderLimit } ?? true
             guard let leader = state.withLock({ $0.leader }), hasLasted else { throw error }
             position = leader.position
-            reason = position.difference(from: before.polled)
+        }
+        if before.isMixed {
+            reason = Self.mixed
+        } else if state.withLock({ $0.isMixed }) {
+            // This read may have reached either cluster.
+            return try await verify()
+        }
+        if reason == nil, let difference = position.difference(from: before.polled) {
+            // No write may pass meanwhile.
+            state.withLock { $0.suspicions.raised += 1 }
+            await before.observer?.identify()
+            try Task.checkCancellation()
+            if state.withLock({ $0.forgettings }) == before.forgettings { reason = difference }
         }
         if let reason { end(before.number, at: position, reason) }
         state.withLock { $0.suspicions.cleared = max($0.suspicions.cleared, before.suspicions.raised) }
         return revision
     }
 
+    private static let mixed: String = "keys were read from the other cluster, and are read again"
     private static let refusals: [ServiceError] = [.permissionDenied, .userEmpty, .authFailed, .corrupt]
 
     private func readPosition() async throws -> ClusterFingerprint {
@@ -138,7 +179,7 @@ final class HistoryGuard: Sendable {
         let leader = state.withLock { $0.behindSince == nil ? nil : $0.leader }
         guard let leader, leader.position.term == header.raftTerm else { return ClusterFingerprint(header) }
         let status = try await client.status(of: leader.endpoint)
-        let stillLeads = status.leader == status.header.memberID && status.raftTerm == header.raftTerm
+        let stillLeads = status.isLeader && status.raftTerm == header.raftTerm
         return ClusterFingerprint(header, index: stillLeads ? status.raftIndex.rawValue : 0)
     }
 
@@ -147,7 +188,7 @@ final class HistoryGuard: Sendable {
         let isNews = state.withLock { state in
             guard state.number == number else { return false }
             let start = ClusterFingerprint(cluster: position.cluster, revision: position.revision)
-            (state.number, state.known, state.polled) = (number + 1, start, start)
+            (state.number, state.seen, state.polled, state.isMixed) = (number + 1, start, start, false)
             (state.witness, state.behindSince, state.leader) = (nil, nil, nil)
             return true
         }

@@ -25,6 +25,10 @@ struct ModelCluster {
     var roundTripMilliseconds = 0
     var authRevisions: [Int] = []
     var hasPages = true
+    /// The applied index of a member with the fault `new-cluster`.
+    var strangerIndex: Int64 = 9
+    /// That member has had `--force-new-cluster` where its peers cannot reach it, and keeps the cluster's ID.
+    var isStrangerForced = false
     var isProxy = false
     /// Their storage hangs, so that Status waits.
     var blocked: Set<Int> = []
@@ -124,15 +128,17 @@ struct ModelCluster {
 
     /// Ten writes a second in a busy cluster.
     private func applied(_ member: Int) -> Int64 {
-        if model.isAlone(member) { return 9 }
+        if model.isAlone(member) { return strangerIndex }
         let written = trouble.busy && model.leader(of: member) != nil ? model.milliseconds / 100 : 0
         return trouble.has("lag", on: member) ? 3_000 : 10_000 + written
     }
 
     private func header(_ member: Int) -> ResponseHeader {
         let revision = applied(member) - (trouble.has("old-data", on: member) ? 50 : 5)
+        let isStranger = trouble.has("new-cluster", on: member)
+        let elections = elections + (isStranger && isStrangerForced ? 1 : 0)
         return ResponseHeader(
-            clusterID: ClusterID(trouble.has("new-cluster", on: member) ? 0xf0 + UInt64(member) : 0xc1),
+            clusterID: ClusterID(isStranger && !isStrangerForced ? 0xf0 + UInt64(member) : 0xc1),
             memberID: MemberID(UInt64(member + 1)), revision: Revision(revision),
             raftTerm: Term((trouble.engine == "etcd" ? 2 : 1) + UInt64(model.crashes(of: 0)) + elections))
     }
