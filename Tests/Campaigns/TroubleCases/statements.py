@@ -20,7 +20,7 @@ def false_statements(answer: Answer, truth: Truth) -> list[str]:
     answer = answer.with_names(truth.aliases)
     if answer.named and truth.case.nodes:
         truth = truth.through_nodes(answer.named)
-    checks = (about_quorum, about_writes, about_processes, about_starts, about_guesses)
+    checks = (about_quorum, about_writes, about_processes, about_starts, about_guesses, about_history)
     for text in (answer.sentence, answer.overview, *answer.pages):
         # In the Overview, another panel may come between "it" and its member. Members has the same advice.
         data = () if text == answer.overview else about_data(text, truth)
@@ -61,6 +61,12 @@ def about_data(text: str, truth: Truth) -> Contradictions:
 
 def about_guesses(text: str, truth: Truth) -> Contradictions:
     yield from ((words.quote(match), f'"{match[0].lower()}" is a guess') for match in words.GUESS.finditer(text))
+
+
+def about_history(text: str, truth: Truth) -> Contradictions:
+    # A new connection through a balancer may really reach another cluster.
+    if truth.is_steady and truth.case.endpoints != "balancer":
+        yield from ((words.quote(match), "no cluster has changed") for match in words.NEW_HISTORY.finditer(text))
 
 
 def about_processes(text: str, truth: Truth) -> Contradictions:

@@ -48,6 +48,7 @@ REPAIR = re.compile(rf"\b({STEPS})\b|([.:,] |\d |^)({STEPS.lower()})\b|snapshot 
 JOINING_STEPS = re.compile(r" anew, as Enter on its row|[^.]*Keep the unit or manifest")
 DOWN = re.compile(rf"({NAMES}) (?:is|are|has been|have been) down\b")
 MISSING = re.compile(rf"({NAMES}) (?:(?:is|are|has been|have been) down|ha(?:s|ve) not answered)|wait for ({NAMES})")
+NEW_HISTORY = re.compile(r"another cluster answers now|was restored or replaced|cluster went back from")
 FATAL_LINE = re.compile(r'\b(m\d+) logged: "')
 STALLED = re.compile(r"\bstalled (\d+ times|once|twice)")
 GUESS = re.compile(
