@@ -156,7 +156,7 @@ final class HistoryGuard: Sendable {
             return try await verify()
         }
         if reason == nil, let difference = position.difference(from: before.polled) {
-            // No write may pass meanwhile.
+            // No write may pass during the round.
             state.withLock { $0.suspicions.raised += 1 }
             await before.observer?.identify()
             try Task.checkCancellation()
