@@ -63,7 +63,11 @@ final class RescuePlan {
     /// Whether the log is the one that the newest commit has applied.
     var isLogOfDatabase: Bool { Self.agree(newest, log) }
     /// The newest commit is whole, and the log does not contradict it.
-    var isNewestSound: Bool { newest.isWhole() && isNewestCredible }
+    var isNewestSound: Bool { newest.isWhole() && isNewestCredible && !lacksAppliedRecords }
+    /// A server has run on a tree that had lost its last pages.
+    private var lacksAppliedRecords: Bool {
+        survey.anchors.last { $0.index <= newest.applied.index }.map { $0.revision > newest.revision } ?? false
+    }
     var isNewestCredible: Bool { isCredible(newest) }
     var likelyLeniency: Leniency { engine == .etcd && !newest.hasStorageVersion ? .underAlarm : [] }
 

@@ -26,6 +26,8 @@ struct Trial {
 
     /// The pages continue where the log ends.
     var endsBeforeRecords: Bool { !later.isEmpty && conflicts.isEmpty && replay.firstGuess == nil && !hasRepeats }
+    /// The replay has guessed wrongly, and has fewer revisions than the pages.
+    private var hasStrayed: Bool { !later.isEmpty && !conflicts.isEmpty && replay.firstGuess != nil && !hasRepeats }
     private var disagreements: Int { conflicts.count + later.count }
     /// The lower one fits the database better.
     private var misfit: (Int, Int) { (disagreements, outrunsDatabase ? 1 : 0) }
@@ -44,6 +46,12 @@ struct Trial {
             if !trial.mayBeTooStrict, plan.isNewestSound { isContradicted = true }
         }
         var trial = try Trial(patching: plan.lastResort(), plan)
+        if trial.hasStrayed {
+            // The record whose absence has discredited the tree may only lie in a hole.
+            let start = StartingPoint(patching: plan.newest, isCredible: true, plan.scan, plan.survey)
+            let trusting = try Trial(patching: start, plan)
+            if trusting.misfit < trial.misfit { trial = trusting }
+        }
         trial.followsContradiction = isContradicted
         return try trial.orLoosePages(plan)
     }
